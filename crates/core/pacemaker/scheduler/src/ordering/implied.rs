@@ -85,7 +85,7 @@ fn dependent_starts(
 }
 
 /// A resource's own actions with this task that will be in the graph.
-fn graph_actions(cluster: &Cluster, rsc: RscIdx, task: &Task) -> Vec<ActionIdx> {
+pub(super) fn graph_actions(cluster: &Cluster, rsc: RscIdx, task: &Task) -> Vec<ActionIdx> {
     let all = cluster[rsc].actions.iter().copied();
     all.filter(|idx| cluster.actions[*idx].task == *task && belongs_in_graph(cluster, *idx))
         .collect()

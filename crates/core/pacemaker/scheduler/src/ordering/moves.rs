@@ -7,12 +7,14 @@ use std::collections::BTreeSet;
 
 use pcmk_types::Task;
 use pcmk_types::score::INFINITY;
-use sched_model::{ActionFlags, ActionIdx, Cluster, OrderingFlags, ResourceKind, RscFlags, RscIdx};
+use sched_model::{
+    ActionFlags, ActionIdx, Cluster, NodeIdx, OrderingFlags, ResourceKind, Role, RscFlags, RscIdx,
+};
 
-use super::implied::{dependent_actions, graph_actions};
+use super::implied::graph_actions;
 use crate::common::graph_filter::belongs_in_graph;
 use crate::common::resources::{lineage, primitives};
-use crate::constraints::Colocations;
+use crate::constraints::{Colocation, Colocations};
 
 /// The healthy primitives, alone or in a group, that their node could keep. Assignment adds the
 /// scores of colocations to those of bans, so this must be called before it.
@@ -81,44 +83,107 @@ fn actions_after(cluster: &Cluster, first: ActionIdx) -> BTreeSet<ActionIdx> {
     found
 }
 
-/// Whether an active resource is on a node with each resource that it must run with, and on none
-/// with a resource that it must avoid.
+/// Whether two nodes are the same location for a colocation.
+fn is_same_location(cluster: &Cluster, colocation: &Colocation, nodes: [NodeIdx; 2]) -> bool {
+    let target = cluster[colocation.dependent].meta("container-attribute-target");
+    let [one, two] = nodes.map(|it| cluster.node_attr(it, &colocation.attribute, target, false));
+    one == two
+}
+
+/// The nodes on which a resource is active in this role.
+fn nodes_in_role(cluster: &Cluster, rsc: RscIdx, role: Role) -> Vec<NodeIdx> {
+    let resource = &cluster[rsc];
+    if !resource.children.is_empty() {
+        return resource.children.iter().flat_map(|it| nodes_in_role(cluster, *it, role)).collect();
+    }
+    let has_role = !matches!(role, Role::Promoted | Role::Unpromoted) || resource.role == role;
+    if has_role { resource.running_on.clone() } else { Vec::new() }
+}
+
+/// Whether an active resource meets its mandatory colocations where it is.
 fn meets_colocations(cluster: &Cluster, colocations: &Colocations, rsc: RscIdx) -> bool {
-    let is_beside = |other: RscIdx| {
-        cluster[rsc].running_on.iter().any(|it| cluster[other].running_on.contains(it))
-    };
     let is_own = |named: RscIdx| lineage(cluster, rsc).any(|it| it == named);
-    colocations.iter().filter(|it| it.score.abs() >= INFINITY).all(|it| match it.score > 0 {
-        true => !is_own(it.dependent) || is_beside(it.primary),
-        false if is_own(it.dependent) => !is_beside(it.primary),
-        false => !is_own(it.primary) || !is_beside(it.dependent),
+    colocations.iter().filter(|it| it.score.abs() >= INFINITY).all(|it| {
+        let is_beside = |other: RscIdx, role: Role| {
+            let is_here = |node| is_same_location(cluster, it, [node, cluster[rsc].running_on[0]]);
+            nodes_in_role(cluster, other, role).into_iter().any(is_here)
+        };
+        if is_own(it.dependent) {
+            is_beside(it.primary, it.primary_role) == (it.score > 0)
+        } else {
+            it.score > 0 || !is_own(it.primary) || !is_beside(it.dependent, it.dependent_role)
+        }
     })
 }
 
-/// The actions that must not be delayed: the real ones that do not wait for the fencing, each stop
-/// or demotion except `stops`, and whatever these wait for. The fencing is one of them, so no loop
-/// can arise. A resource that must run with one that stops is not delayed either.
+/// Whether an action stops or demotes a primitive.
+fn ends_a_role(cluster: &Cluster, idx: ActionIdx) -> bool {
+    let action = &cluster.actions[idx];
+    matches!(action.task, Task::Stop | Task::Demote)
+        && action.rsc.is_some_and(|rsc| cluster[rsc].kind() == ResourceKind::Primitive)
+}
+
+/// Whether an action stops a lost instance of a clone that is still active on a healthy node.
+fn stops_spare_instance(cluster: &Cluster, idx: ActionIdx) -> bool {
+    let action = &cluster.actions[idx];
+    let top = action.rsc.map(|rsc| &cluster[cluster.uber_parent(rsc)]);
+    action.task == Task::Stop
+        && action.is(ActionFlags::PSEUDO)
+        && top.is_some_and(|top| {
+            top.kind() == ResourceKind::Clone
+                && top.running_on.iter().any(|node| cluster.is_available(*node))
+        })
+}
+
+/// Those of `stops` whose resources must run with the one that `idx` stops or demotes.
+fn dependent_stops(
+    cluster: &Cluster,
+    colocations: &Colocations,
+    idx: ActionIdx,
+    stops: &BTreeSet<ActionIdx>,
+) -> Vec<ActionIdx> {
+    let is_part_of = |action: ActionIdx, named: RscIdx| {
+        cluster.actions[action].rsc.is_some_and(|rsc| lineage(cluster, rsc).any(|it| it == named))
+    };
+    let mandatory = colocations.iter().filter(|it| it.score >= INFINITY);
+    let dependents = mandatory.filter(|it| is_part_of(idx, it.primary)).flat_map(|colocation| {
+        stops.iter().copied().filter(move |stop| {
+            let nodes = cluster.actions[idx].node.zip(cluster.actions[*stop].node);
+            is_part_of(*stop, colocation.dependent)
+                && nodes.is_some_and(|it| is_same_location(cluster, colocation, it.into()))
+        })
+    });
+    dependents.collect()
+}
+
+/// The actions that must not be delayed: the real ones that do not wait for the fencing, the stops
+/// and demotions other than `stops`, and whatever these need. The fencing is one of them, so no loop
+/// can arise.
 fn urgent_actions(
     cluster: &Cluster,
     colocations: &Colocations,
     waiting: &BTreeSet<ActionIdx>,
     stops: &BTreeSet<ActionIdx>,
 ) -> BTreeSet<ActionIdx> {
-    let ends_a_role = |idx: ActionIdx| {
-        let action = &cluster.actions[idx];
-        matches!(action.task, Task::Stop | Task::Demote)
-            && action.rsc.is_some_and(|rsc| cluster[rsc].kind() == ResourceKind::Primitive)
-    };
     let is_urgent = |idx: &ActionIdx| {
         let is_free = !cluster.actions[*idx].is(ActionFlags::PSEUDO) && !waiting.contains(idx);
-        belongs_in_graph(cluster, *idx) && !stops.contains(idx) && (is_free || ends_a_role(*idx))
+        belongs_in_graph(cluster, *idx)
+            && !stops.contains(idx)
+            && (is_free || ends_a_role(cluster, *idx) && !stops_spare_instance(cluster, *idx))
     };
+    let owner = |idx: ActionIdx| cluster.actions[idx].rsc.map(|rsc| cluster.uber_parent(rsc));
     let mut worklist = Vec::from_iter(cluster.actions.latest_first().filter(is_urgent));
     let mut found = BTreeSet::from_iter(worklist.iter().copied());
-    while let Some(action) = worklist.pop() {
-        let mut next = Vec::from_iter(cluster.actions[action].before.iter().map(|it| it.action));
-        if ends_a_role(action) {
-            next.extend(dependent_actions(cluster, colocations, action, &Task::Stop));
+    while let Some(idx) = worklist.pop() {
+        // An action that waits anyway is not held up. Its dependents have lost a prerequisite.
+        let inputs = cluster.actions[idx].before.iter().filter(|it| {
+            !waiting.contains(&idx)
+                || it.relation.contains(OrderingFlags::THEN_IMPLIES_FIRST)
+                || owner(it.action) == owner(idx)
+        });
+        let mut next = Vec::from_iter(inputs.map(|it| it.action));
+        if ends_a_role(cluster, idx) {
+            next.extend(dependent_stops(cluster, colocations, idx, stops));
         }
         next.retain(|it| belongs_in_graph(cluster, *it) && found.insert(*it));
         worklist.extend(next);

@@ -91,3 +91,42 @@ fn a_resource_does_not_stay_beside_one_that_it_must_avoid() {
         .constraint("<rsc_colocation id='c' rsc='db' with-rsc='other' score='-INFINITY'/>");
     assert!(!stop_waits(&cluster.status(PLANNED), "db"));
 }
+
+#[test]
+fn a_lost_instance_or_optional_prerequisite_does_not_hasten_a_stop() {
+    let disk = primitive("disk", &[], "");
+    let after_clone = moving(&primitive("db", &[], ""))
+        .resource(&collective("clone", "disks", &[("interleave", "true")], &disk))
+        .constraint("<rsc_order id='o' first='disks' then='db'/>")
+        .constraint("<rsc_colocation id='c' rsc='db' with-rsc='disks' score='INFINITY'/>")
+        .ran(0, "disk", "start", 0)
+        .ran(1, "disk", "start", 0);
+    let optional = moving(&primitive("db", &[], ""))
+        .resource(&disk)
+        .constraint("<rsc_order id='o' first='disk' then='db' kind='Optional'/>");
+    for cluster in [after_clone, optional] {
+        assert!(stop_waits(&cluster.ran(2, "disk", "start", 0).status(PLANNED), "db"));
+    }
+}
+
+/// `m` is promoted on node one, and unpromoted beside `db`.
+#[test]
+fn a_colocation_is_judged_by_its_role_and_node_attribute() {
+    let waits = |colocation: &str| {
+        let promotable = [("promotable", "true")];
+        let cluster = moving(&primitive("db", &[], ""))
+            .resource(&collective("clone", "ms", &promotable, &primitive("m", &[], "")))
+            .ran(0, "m", "promote", 0)
+            .ran(1, "m", "start", 0)
+            .attribute(0, "master-m", "10")
+            .attribute(0, "site", "a")
+            .attribute(1, "site", "a")
+            .constraint(&format!(
+                "<rsc_colocation id='c' rsc='db' with-rsc='ms' score='INFINITY' {colocation}/>"
+            ));
+        stop_waits(&cluster.status(PLANNED), "db")
+    };
+    assert!(waits(""));
+    assert!(!waits("with-rsc-role='Promoted'"));
+    assert!(waits("with-rsc-role='Promoted' node-attribute='site'"));
+}
