@@ -1,4 +1,5 @@
-//! A wrapper that reports when a controller becomes the DC, and when it ceases to be.
+//! A wrapper that reports when a controller becomes the DC, when it ceases to be, and when it
+//! refuses an action.
 
 use sansio::edge::{Level, Output};
 use sansio::observe::Event;
@@ -8,6 +9,9 @@ use crate::{Machine, MachineWrapper};
 /// The texts of the marks for becoming the DC and for not being the DC.
 pub(crate) const DC_MARK: &str = "decides";
 pub(crate) const NOT_DC_MARK: &str = "follows";
+
+/// How the log message and the mark begin when the DC's second check stops a start or promotion.
+pub(crate) const REFUSAL: &str = "Refusing to initiate";
 
 /// The controller states of a DC.
 const DC_STATES: [&str; 5] =
@@ -23,11 +27,13 @@ pub(crate) struct DcReporter {
     reported: Option<bool>,
     /// The last error that the controller logged.
     last_error: String,
+    /// A refusal that has been logged, but not marked yet.
+    refusal: Option<String>,
 }
 
 impl DcReporter {
     pub(crate) fn new(inner: Box<dyn Machine>) -> Self {
-        Self { inner, reported: None, last_error: String::new() }
+        Self { inner, reported: None, last_error: String::new(), refusal: None }
     }
 }
 
@@ -48,10 +54,14 @@ impl MachineWrapper for DcReporter {
             let text = if is_dc { DC_MARK } else { NOT_DC_MARK }.into();
             return Some(Output::Observe(Event::Mark { text }));
         }
+        if let Some(text) = self.refusal.take() {
+            return Some(Output::Observe(Event::Mark { text }));
+        }
         let output = self.inner.poll_output();
         match &output {
             Some(Output::Log { level: Level::Error | Level::Critical, text, .. }) => {
                 self.last_error.clone_from(text);
+                self.refusal = text.starts_with(REFUSAL).then(|| text.clone());
             }
             Some(Output::Exit { code: EXIT_FATAL }) => {
                 // The world would respawn the controller, and so hide that the cluster has lost

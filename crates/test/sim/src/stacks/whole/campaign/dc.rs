@@ -1,4 +1,4 @@
-//! Checks that each partition has at most one DC.
+//! Checks that each partition has at most one DC, and that the DC has to refuse no action.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -42,6 +42,15 @@ pub(super) fn duplicate_dc(seen: &[Observation], settings: &Settings) -> Option<
     }
     let end = seen.last()?.at;
     tracker.since.into_iter().find_map(|(pair, since)| judge(pair, since, end))
+}
+
+/// Describes the first action that the DC has refused. The service is unharmed, but the rule that
+/// should have kept the action out of the transition has failed.
+pub(super) fn refused_action(seen: &[Observation]) -> Option<String> {
+    seen.iter().find_map(|observation| match &observation.event {
+        Event::Mark { text } if text.starts_with(dc_reporter::REFUSAL) => Some(text.clone()),
+        _ => None,
+    })
 }
 
 fn unable_ns(unable: &[Interval], node: Node, from: u64, to: u64) -> u64 {

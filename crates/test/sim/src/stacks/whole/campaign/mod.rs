@@ -175,6 +175,7 @@ impl Recovery for WholeCampaign {
 
     fn judge(&self, plan: &Plan, seen: &[Observation], settings: &Settings) -> Option<String> {
         dc::duplicate_dc(seen, settings)
+            .or_else(|| dc::refused_action(seen))
             .or_else(|| routine::needless_fencing(plan, seen, routine::FORMED_NS))
             .or_else(|| disks::lost_member(plan, seen))
             .or_else(|| disks::exited_daemon(plan, settings))

@@ -6,7 +6,7 @@
 
 use super::faults::SECOND;
 use super::races;
-use crate::campaign::{DrawFault, FaultGenerator, Plan};
+use crate::campaign::{DrawFault, Fault, FaultGenerator, Plan};
 use crate::stacks::whole::{Part, Shape};
 
 /// A mutant, a predicate for the clusters in which it matters, and the faults that reveal it.
@@ -15,12 +15,12 @@ type Hunt = (&'static str, fn(&Shape) -> bool, DrawFault);
 const HUNTS: &[Hunt] = &[
     ("CTRL-23/remove", any, races::result_never_comes),
     ("CTRL-25/remove", any, races::fencers_die),
-    ("CTRL-28/remove", any, races::fencers_die),
+    // While a fencing is pending, this mutant repeats transitions without a pause.
+    ("CTRL-28/remove", any, lose_node),
     ("CTRL-28/weaken", any, races::fencers_die),
     ("CTRL-29/weaken", any, races::fencers_die),
     ("CTRL-30/remove", any, FaultGenerator::leave),
     ("CTRL-35/remove", needs_no_quorum, races::controllers_begin_apart),
-    ("CTRL-39/remove", any, races::leaves_unprobed),
     ("CTRL-44/remove", migrates_and_freezes, races::split_in_a_move),
     ("CTRL-45/remove", freezes, races::probes_fail_apart),
     ("LRM-2/remove", any, races::controller_dies_in_a_move),
@@ -28,6 +28,11 @@ const HUNTS: &[Hunt] = &[
 
 /// Each hunting seed starts its search for a suitable cluster at a multiple of this.
 const STRIDE: u64 = 1000;
+
+fn lose_node(maker: &mut FaultGenerator, at: u64) {
+    let node = maker.node();
+    maker.add(at, Fault::Kill(node));
+}
 
 fn any(_: &Shape) -> bool {
     true

@@ -12,6 +12,7 @@ use sansio::{NoJob, Now};
 
 use super::stack::{FENCER, Shared};
 use super::upstream_peer;
+use crate::stacks::whole::dc_reporter::REFUSAL;
 use crate::stacks::whole::{CONTROLLER, codec};
 use crate::{Machine, MachineWrapper};
 
@@ -108,9 +109,7 @@ impl MachineWrapper for Tap {
             let event = match self.inner.poll_output()? {
                 Output::Spawn(spawn) => Tapped::Spawn(Box::new(spawn)),
                 Output::Kill(child) => Tapped::Kill(child),
-                Output::Log { text, .. } if text.starts_with("Refusing to initiate") => {
-                    Tapped::Refusal(text)
-                }
+                Output::Log { text, .. } if text.starts_with(REFUSAL) => Tapped::Refusal(text),
                 Output::Log { level, text, part }
                     if text.ends_with("Transient attribute change | complete=false") =>
                 {
