@@ -123,16 +123,18 @@ fn ends_a_role(cluster: &Cluster, idx: ActionIdx) -> bool {
         && action.rsc.is_some_and(|rsc| cluster[rsc].kind() == ResourceKind::Primitive)
 }
 
-/// Whether an action stops a lost instance of a clone that is still active on a healthy node.
-fn stops_spare_instance(cluster: &Cluster, idx: ActionIdx) -> bool {
+/// Whether an action ends a role that the resource's dependents have already lost: it has failed, or
+/// its node is being fenced. A lost instance does not count while its clone has one on a healthy node.
+fn ends_a_lost_role(cluster: &Cluster, idx: ActionIdx) -> bool {
     let action = &cluster.actions[idx];
-    let top = action.rsc.map(|rsc| &cluster[cluster.uber_parent(rsc)]);
-    action.task == Task::Stop
-        && action.is(ActionFlags::PSEUDO)
-        && top.is_some_and(|top| {
-            top.kind() == ResourceKind::Clone
-                && top.running_on.iter().any(|node| cluster.is_available(*node))
-        })
+    let Some(rsc) = action.rsc.filter(|_| ends_a_role(cluster, idx)) else { return false };
+    if !action.is(ActionFlags::PSEUDO) {
+        return cluster[rsc].is(RscFlags::FAILED);
+    }
+    let top = &cluster[cluster.uber_parent(rsc)];
+    let has_spare = top.kind() == ResourceKind::Clone
+        && top.running_on.iter().any(|node| cluster.is_available(*node));
+    action.task == Task::Demote || !has_spare
 }
 
 /// Those of `stops` whose resources must run with the one that `idx` stops or demotes.
@@ -156,9 +158,9 @@ fn dependent_stops(
     dependents.collect()
 }
 
-/// The actions that must not be delayed: the real ones that do not wait for the fencing, the stops
-/// and demotions other than `stops`, and whatever these need. The fencing is one of them, so no loop
-/// can arise.
+/// The actions that must not be delayed: the real ones that do not wait for the fencing, except
+/// `stops`, those that end a lost role, and whatever these need. The fencing is one of them, so no
+/// loop can arise.
 fn urgent_actions(
     cluster: &Cluster,
     colocations: &Colocations,
@@ -169,7 +171,7 @@ fn urgent_actions(
         let is_free = !cluster.actions[*idx].is(ActionFlags::PSEUDO) && !waiting.contains(idx);
         belongs_in_graph(cluster, *idx)
             && !stops.contains(idx)
-            && (is_free || ends_a_role(cluster, *idx) && !stops_spare_instance(cluster, *idx))
+            && (is_free || ends_a_lost_role(cluster, *idx))
     };
     let owner = |idx: ActionIdx| cluster.actions[idx].rsc.map(|rsc| cluster.uber_parent(rsc));
     let mut worklist = Vec::from_iter(cluster.actions.latest_first().filter(is_urgent));

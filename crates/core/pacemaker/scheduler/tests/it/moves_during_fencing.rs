@@ -130,3 +130,16 @@ fn a_colocation_is_judged_by_its_role_and_node_attribute() {
     assert!(!waits("with-rsc-role='Promoted'"));
     assert!(waits("with-rsc-role='Promoted' node-attribute='site'"));
 }
+
+/// The move of `db` restarts the clone, whose stops wait for the fencing of its lost instance.
+#[test]
+fn a_restart_behind_a_clone_that_keeps_running_waits_too() {
+    let cluster = moving(&primitive("db", &[], ""))
+        .resource(&collective("clone", "proxies", &[], &primitive("proxy", &[], "")))
+        .primitive("app", &[("resource-stickiness", "100")], "")
+        .constraint("<rsc_order id='a' first='db' then='proxies'/>")
+        .constraint("<rsc_order id='b' first='proxies' then='app'/>")
+        .ran(0, "app", "start", 0);
+    let cluster = (0..3).fold(cluster, |cluster, node| cluster.ran(node, "proxy", "start", 0));
+    assert!(stop_waits(&cluster.status(PLANNED), "app"));
+}
