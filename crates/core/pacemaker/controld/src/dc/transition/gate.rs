@@ -102,8 +102,9 @@ impl<'a> Gate<'a> {
     ) -> Self {
         let probes_connection =
             index.connection_probes.iter().any(|at| is_pending_or_ready(execution, *at));
-        let awaited =
-            reconnects.outstanding(execution).filter(|node| !(limits.has_fencing_failed)(node));
+        let ends_early = mutant::active("REM-9/weaken") && attempts.has_earlier();
+        let awaited = reconnects.outstanding(execution);
+        let awaited = awaited.filter(|node| !(limits.has_fencing_failed)(node) && !ends_early);
         let mut gate = Self {
             limits,
             doubts,

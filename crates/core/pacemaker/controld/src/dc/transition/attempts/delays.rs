@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use pcmk_types::Task;
 use planner::{Attempt, Doubts};
+use sansio::mutant;
 use transition::{Action, ActionKind, Graph};
 
 use crate::dc::transition::action::{clone_name, started_connection, target};
@@ -55,7 +56,9 @@ fn conflicts(graph: &Graph, attempt: &Attempt, doubts: &Doubts) -> Vec<u32> {
         (Task::DoShutdown, _) => target(action).eq_ignore_ascii_case(host),
         (Task::Monitor, _) | (_, None) => false,
         (task, Some(resource)) => {
+            // [REM-9] The wait continues in the transitions after the one that began the attempt.
             let may_run_there = matches!(task, Task::Start | Task::Promote)
+                && !["REM-9/remove", "REM-9/weaken"].into_iter().any(mutant::active)
                 && doubts.may_be_on(connection, &resource.id, *task == Task::Promote);
             *resource.id == **connection
                 || doubts.container_of(connection) == Some(&*resource.id)

@@ -89,6 +89,7 @@ impl Recovery for RemoteCampaign {
 
     fn judge(&self, plan: &Plan, seen: &[Observation], settings: &Settings) -> Option<String> {
         dc::duplicate_dc(seen, settings)
+            .or_else(|| dc::refused_action(seen))
             .or_else(|| routine::needless_fencing(plan, seen, CONNECTED_NS))
     }
 
