@@ -65,7 +65,7 @@ impl Engine {
             if let Some(index) = find(Candidates::Verified) {
                 return Some(index);
             }
-            if self.awaits_query_replies(operation) {
+            if worse.is_empty() && self.awaits_query_replies(operation) {
                 return None;
             }
             // A node that has just been switched off cannot switch itself on.

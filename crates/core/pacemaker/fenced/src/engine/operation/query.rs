@@ -167,8 +167,9 @@ impl Engine {
         }
         let all_replied = self.have_all_replied(operation);
         if !operation.is_unfencing() && !self.earlier_failures(operation).is_empty() {
-            // [FENCE-36] The first peer to reply may be the one that has failed.
-            if all_replied {
+            // [FENCE-36] The first peer to reply may be the one that has failed. The target's own
+            // fencer may hang, so its reply is not required.
+            if self.missing_replies(operation).all(|peer| operation.has_target(peer)) {
                 self.request_next_action(now, id, None);
             }
             return;
@@ -267,9 +268,13 @@ impl Engine {
 
     /// Whether every queried peer that is still active has replied.
     fn have_all_replied(&self, operation: &Operation) -> bool {
+        self.missing_replies(operation).next().is_none()
+    }
+
+    fn missing_replies<'a>(&'a self, operation: &'a Operation) -> impl Iterator<Item = &'a String> {
         let Progress { expected_replies, replied, .. } = &operation.progress;
-        expected_replies.intersection(self.nodes.peers()).all(|peer| {
-            replied.contains(peer) || replied.iter().any(|name| name.eq_ignore_ascii_case(peer))
+        expected_replies.intersection(self.nodes.peers()).filter(|peer| {
+            !replied.contains(*peer) && !replied.iter().any(|name| name.eq_ignore_ascii_case(peer))
         })
     }
 }

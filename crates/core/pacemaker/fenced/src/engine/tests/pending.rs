@@ -167,11 +167,11 @@ fn a_query_replaces_only_a_request_that_was_relayed_to_its_sender() {
     assert_eq!(others.map(is_replaced), [false; 3]);
 }
 
-/// [FENCE-36]
+/// [FENCE-36] The target's fencer is present, but never replies.
 #[test]
 fn a_repeated_request_goes_to_another_delegate_after_a_timeout() {
     let mut bench = Bench::new();
-    bench.set_peers(&["n1", "n2", "n4"]);
+    bench.set_peers(&["n1", "n2", "n3", "n4"]);
     let delegates = [(); 3].map(|()| {
         bench.now.mono = bench.now.mono + Duration::from_secs(1);
         bench.begin_fencing("n3");
