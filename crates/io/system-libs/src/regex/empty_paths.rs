@@ -52,7 +52,7 @@ impl Default for Group {
     }
 }
 
-/// Counts forks while it is told the items of a pattern from left to right.
+/// Counts the forks of a pattern. The caller passes the pattern's items from left to right.
 #[derive(Default)]
 pub(super) struct ForkCounter {
     current: Group,

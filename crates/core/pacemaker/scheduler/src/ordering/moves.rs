@@ -49,12 +49,17 @@ pub(super) fn order_moves_after_fencing(
             && !action.is(ActionFlags::PSEUDO)
             && belongs_in_graph(cluster, *idx)
     };
+    let is_stopped = |rsc: &RscIdx| !graph_actions(cluster, *rsc, &Task::Stop).is_empty();
+    let stopped = Vec::from_iter(may_stay.iter().copied().filter(is_stopped));
+    if stopped.is_empty() {
+        return;
+    }
     for fencing in Vec::from_iter(cluster.actions.latest_first().filter(is_fencing)) {
         let waiting = actions_after(cluster, fencing);
         let start_waits = |rsc: &RscIdx| {
             graph_actions(cluster, *rsc, &Task::Start).iter().any(|it| waiting.contains(it))
         };
-        let moving = may_stay.iter().copied().filter(start_waits);
+        let moving = stopped.iter().copied().filter(start_waits);
         let stops: BTreeSet<ActionIdx> = moving
             .filter(|rsc| meets_colocations(cluster, colocations, *rsc))
             .flat_map(|rsc| graph_actions(cluster, rsc, &Task::Stop))
