@@ -42,6 +42,8 @@ pub enum PatternError {
         "more than {limit} anchors, or repetitions and alternatives of what may be empty, in sequence"
     )]
     TooAmbiguous { limit: usize },
+    #[error("more than {limit} groups and optional items in sequence")]
+    TooManyOptions { limit: usize },
     #[error("more than 1 back-reference, or one with more than {max_repetitions} repetitions")]
     BackReferenceTooCostly { max_repetitions: usize },
     /// The pattern has a back-reference, and one of the names is too long for that.

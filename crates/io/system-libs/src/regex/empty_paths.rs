@@ -2,6 +2,7 @@
 //!
 //! The C library's compiler may follow each of these ways, so its time can double with every *fork*:
 //! an anchor, a repetition of something that may be empty, or a second alternative that may be empty.
+//! Its time also grows with the cube of a way's *steps*: the groups and the optional items.
 
 /// A part of a pattern.
 #[derive(Clone, Copy)]
@@ -9,15 +10,18 @@ struct Part {
     may_be_empty: bool,
     /// The largest number of forks on one way through the part.
     forks: usize,
+    /// The same for steps.
+    steps: usize,
 }
 
 impl Part {
-    const EMPTY: Self = Self { may_be_empty: true, forks: 0 };
+    const EMPTY: Self = Self { may_be_empty: true, forks: 0, steps: 0 };
 
     fn then(self, next: Self) -> Self {
         Self {
             may_be_empty: self.may_be_empty && next.may_be_empty,
             forks: self.forks.saturating_add(next.forks),
+            steps: self.steps.saturating_add(next.steps),
         }
     }
 
@@ -26,6 +30,7 @@ impl Part {
         Self {
             may_be_empty: self.may_be_empty || other.may_be_empty,
             forks: self.forks.max(other.forks).saturating_add(usize::from(is_fork)),
+            steps: self.steps.max(other.steps),
         }
     }
 }
@@ -52,7 +57,7 @@ impl Default for Group {
     }
 }
 
-/// Counts the forks of a pattern. The caller passes the pattern's items from left to right.
+/// Counts the forks and steps of a pattern. The caller passes the pattern's items from left to right.
 #[derive(Default)]
 pub(super) struct ForkCounter {
     current: Group,
@@ -61,19 +66,25 @@ pub(super) struct ForkCounter {
 
 impl ForkCounter {
     pub(super) fn character(&mut self) {
-        self.push(Part { may_be_empty: false, forks: 0 });
+        self.push(Part { may_be_empty: false, ..Part::EMPTY });
     }
 
     pub(super) fn anchor(&mut self) {
-        self.push(Part { may_be_empty: true, forks: 1 });
+        self.push(Part { forks: 1, ..Part::EMPTY });
     }
 
     /// Repeats the last operand, for which the compiler makes `copies` copies.
     pub(super) fn repeat(&mut self, copies: usize, is_optional: bool) {
-        let Part { may_be_empty, forks } = self.current.operand;
+        let Part { may_be_empty, forks, steps } = self.current.operand;
         self.current.operand = Part {
             may_be_empty: may_be_empty || is_optional,
             forks: forks.saturating_add(usize::from(may_be_empty)).saturating_mul(copies.max(1)),
+            // The copies of what cannot be empty are not on one way.
+            steps: steps.saturating_add(usize::from(is_optional)).saturating_mul(if may_be_empty {
+                copies.max(1)
+            } else {
+                1
+            }),
         };
     }
 
@@ -89,12 +100,16 @@ impl ForkCounter {
     pub(super) fn close(&mut self) {
         let Some(outer) = self.outer.pop() else { return self.character() };
         let group = std::mem::replace(&mut self.current, outer).whole();
-        self.push(group);
+        self.push(Part { steps: group.steps.saturating_add(1), ..group });
     }
 
     /// The forks of the pattern. An unclosed group is a syntax error, and does not matter here.
     pub(super) fn forks(&self) -> usize {
         self.current.whole().forks
+    }
+
+    pub(super) fn steps(&self) -> usize {
+        self.current.whole().steps
     }
 
     fn push(&mut self, operand: Part) {

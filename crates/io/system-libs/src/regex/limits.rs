@@ -13,8 +13,9 @@ const MAX_OPERATORS: usize = 4096;
 const MAX_DEPTH: usize = 256;
 /// The limit on the items that expanding the repetitions adds.
 const MAX_COPIES: usize = 4096;
-/// The limit on what [`ForkCounter`] counts.
+/// The limits on what [`ForkCounter`] counts.
 const MAX_FORKS: usize = 10;
+const MAX_STEPS: usize = 64;
 /// The limit on repetitions in a pattern with a back-reference, for which the matcher tries every
 /// way to split the text. A pattern may have only one back-reference.
 const MAX_REPETITIONS_WITH_REFERENCE: usize = 4;
@@ -78,6 +79,9 @@ pub(crate) fn check(pattern: &str) -> Result<bool, PatternError> {
     }
     if counter.forks() > MAX_FORKS {
         return Err(PatternError::TooAmbiguous { limit: MAX_FORKS });
+    }
+    if counter.steps() > MAX_STEPS {
+        return Err(PatternError::TooManyOptions { limit: MAX_STEPS });
     }
     Ok(references > 0)
 }
@@ -150,6 +154,8 @@ mod tests {
             (format!("3.+{}+++++)+++++6", "?".repeat(95)), "10 anchors"),
             (format!("({})*", "(a?|b?)".repeat(24)), "10 anchors"),
             (r"\b".repeat(64), "10 anchors"),
+            (format!("{}(a?)*", "c?".repeat(1000)), "64 groups"),
+            ("()".repeat(256), "64 groups"),
             ("((a{0,1})*){256}".to_owned(), "10 anchors"),
             (format!("{}a{}", "(".repeat(30), ")+".repeat(30)), "4096 items"),
         ] {
