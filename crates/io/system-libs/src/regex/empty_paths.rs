@@ -59,12 +59,12 @@ impl Default for Group {
 
 /// Counts the forks and steps of a pattern. The caller passes the pattern's items from left to right.
 #[derive(Default)]
-pub(super) struct ForkCounter {
+pub(super) struct EmptyPathCounter {
     current: Group,
     outer: Vec<Group>,
 }
 
-impl ForkCounter {
+impl EmptyPathCounter {
     pub(super) fn character(&mut self) {
         self.push(Part { may_be_empty: false, ..Part::EMPTY });
     }

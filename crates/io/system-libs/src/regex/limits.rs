@@ -5,7 +5,7 @@
 
 use rules::PatternError;
 
-use super::empty_paths::ForkCounter;
+use super::empty_paths::EmptyPathCounter;
 
 const MAX_PATTERN_BYTES: usize = 16_384;
 /// The limit on the number of `(`, `|`, `?`, `*`, `+` and `{` in a pattern.
@@ -13,7 +13,7 @@ const MAX_OPERATORS: usize = 4096;
 const MAX_DEPTH: usize = 256;
 /// The limit on the items that expanding the repetitions adds.
 const MAX_COPIES: usize = 4096;
-/// The limits on what [`ForkCounter`] counts.
+/// The limits on what [`EmptyPathCounter`] counts.
 const MAX_FORKS: usize = 10;
 const MAX_STEPS: usize = 64;
 /// The limit on repetitions in a pattern with a back-reference, for which the matcher tries every
@@ -34,14 +34,14 @@ pub(crate) fn check(pattern: &str) -> Result<bool, PatternError> {
     // `size` counts items after expansion, and `operand` is where the last operand began.
     let (mut size, mut operand, mut copies, mut operators) = (0_usize, 0, 0_usize, 0);
     let (mut groups, mut references, mut repetitions) = (Vec::new(), 0, 0_usize);
-    let mut counter = ForkCounter::default();
+    let mut counter = EmptyPathCounter::default();
     let mut rest = pattern.as_bytes();
     while let Some((byte, tail)) = rest.split_first() {
         rest = tail;
         operators += usize::from(b"(|?*+{".contains(byte));
         repetitions += usize::from(b"?*+{".contains(byte));
         references += usize::from(matches!((byte, tail), (b'\\', [b'1'..=b'9', ..])));
-        count_forks(&mut counter, *byte, tail);
+        count_item(&mut counter, *byte, tail);
         match byte {
             b'(' => groups.push(size),
             b')' => operand = groups.pop().unwrap_or(size),
@@ -87,7 +87,7 @@ pub(crate) fn check(pattern: &str) -> Result<bool, PatternError> {
 }
 
 /// Passes the item that begins with `byte` to the counter.
-fn count_forks(counter: &mut ForkCounter, byte: u8, mut tail: &[u8]) {
+fn count_item(counter: &mut EmptyPathCounter, byte: u8, mut tail: &[u8]) {
     match (byte, tail.first()) {
         (b'(', _) => counter.open(),
         (b')', _) => counter.close(),

@@ -1,7 +1,7 @@
 //! [FENCE-36] Gives a repeated request to another delegate than the one that has failed.
 //!
-//! An operation does not try another peer after a timeout, or within a topology level. An agent may
-//! fail on one node only, as when that node cannot reach the device.
+//! An operation does not try another peer after an agent's timeout, or within a topology level. An
+//! agent may fail on one node only, as when that node cannot reach the device.
 
 use std::collections::BTreeSet;
 
