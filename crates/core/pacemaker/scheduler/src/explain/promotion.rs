@@ -34,19 +34,22 @@ impl Plan {
                 "the best"
             };
             let outcome = if is_promoted { "will stay promoted" } else { "will be promoted" };
-            return Some((outcome, cause(format!("its promotion score ({score_text}) is {rank}"))));
+            return Some((
+                outcome,
+                cause(format!("its total promotion score ({score_text}) is {rank}")),
+            ));
         }
         let reason = self.promotion_obstacles(rsc).into_iter().next().unwrap_or_else(|| {
             if score < 0 {
-                cause(format!("its promotion score is negative ({score_text})"))
+                cause(format!("its total promotion score is negative ({score_text})"))
                     .with_remedy(CHECK_SCORES)
             } else if self.promotion_scores(clone, true).any(|other| other < score) {
                 cause(format!(
-                    "despite its promotion score ({score_text}), it could not take or keep the role"
+                    "despite its total promotion score ({score_text}), it could not take or keep the role"
                 ))
             } else if self.state(clone, false) == Role::Promoted {
                 cause(format!(
-                    "with a promotion score of {score_text}, it ranks behind another instance"
+                    "with a total promotion score of {score_text}, it ranks behind another instance"
                 ))
             } else {
                 cause("promoted-max or promoted-node-max allows no promotion".to_owned())

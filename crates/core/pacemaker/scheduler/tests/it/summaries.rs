@@ -311,7 +311,7 @@ fn promoted() {
     assert_eq!(
         text(&promotable().attribute(0, "master-db", "10"), "db:0"),
         [
-            "db:0 is running on one and will be promoted: its promotion score (10) is the best.",
+            "db:0 is running on one and will be promoted: its total promotion score (10) is the best.",
             "Scores: one=11",
             "+1 on one: resource-stickiness=1",
             "+10 on one: the promotion score of db:0",
