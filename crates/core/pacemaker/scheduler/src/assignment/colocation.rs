@@ -6,7 +6,7 @@
 
 use pcmk_types::score::{INFINITY, add_scores};
 use sched_model::node_table::NodeTable;
-use sched_model::{NodeIdx, ResourceKind, Role, RscFlags, RscIdx};
+use sched_model::{Cluster, NodeIdx, ResourceKind, Role, RscFlags, RscIdx};
 
 use super::Assigner;
 use crate::causes::colocation_cause;
@@ -18,6 +18,23 @@ use crate::detail_log::{log_if_violated, log_rollback};
 /// Marks a node whose positive score a dependent would have made negative, in a `nonnegative` walk.
 /// The mark becomes a score of 1, so the node stays allowed as a last choice.
 const VETOED: i32 = -INFINITY * 100;
+
+/// The value of a colocation's node attribute for a resource on a node. For a guest, it may be the
+/// value on the guest's host: the assigned one if `assigned` is set, otherwise the current one.
+pub(crate) fn attr_for<'a>(
+    cluster: &'a Cluster,
+    rsc: RscIdx,
+    node: NodeIdx,
+    attr: &str,
+    assigned: bool,
+) -> Option<&'a str> {
+    let inside = cluster.is_bundle_node(node)
+        && cluster.is_bundled(rsc)
+        && Some(cluster.uber_parent(rsc)) == cluster.bundled_resource(rsc);
+    let target =
+        if inside { Some("host") } else { cluster[rsc].meta("container-attribute-target") };
+    cluster.node_attr(node, attr, target, assigned)
+}
 
 /// The state of a walk that adds up the node scores of colocated resources.
 #[derive(Debug, Clone)]
@@ -104,18 +121,9 @@ impl Assigner<'_> {
             && (self.deferred.is_empty() || !is_deferred())
     }
 
-    /// The value of a colocation's node attribute for a resource on a node. For a guest, it may be
-    /// the value on the guest's host.
+    /// [`attr_for`], with guests on their assigned hosts.
     pub(super) fn colocation_attr(&self, node: NodeIdx, attr: &str, rsc: RscIdx) -> Option<&str> {
-        let inside = self.cluster.is_bundle_node(node)
-            && self.cluster.is_bundled(rsc)
-            && Some(self.cluster.uber_parent(rsc)) == self.cluster.bundled_resource(rsc);
-        let target = if inside {
-            Some("host")
-        } else {
-            self.cluster[rsc].meta("container-attribute-target")
-        };
-        self.cluster.node_attr(node, attr, target, true)
+        attr_for(self.cluster, rsc, node, attr, true)
     }
 
     /// The resource whose role counts. For a replica's container, that is the instance inside.
@@ -516,7 +524,7 @@ impl Assigner<'_> {
     }
 }
 
-pub(super) fn same_attr_value(one: Option<&str>, two: Option<&str>) -> bool {
+pub(crate) fn same_attr_value(one: Option<&str>, two: Option<&str>) -> bool {
     match (one, two) {
         (None, None) => true,
         (Some(one), Some(two)) => one.eq_ignore_ascii_case(two),

@@ -6,7 +6,7 @@
 mod bundle;
 mod chain;
 mod clone;
-mod colocation;
+pub(crate) mod colocation;
 mod group;
 mod group_tail;
 mod influence;

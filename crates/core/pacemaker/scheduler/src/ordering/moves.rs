@@ -12,6 +12,7 @@ use sched_model::{
 };
 
 use super::implied::graph_actions;
+use crate::assignment::colocation::{attr_for, same_attr_value};
 use crate::common::graph_filter::belongs_in_graph;
 use crate::common::resources::{lineage, primitives};
 use crate::constraints::{Colocation, Colocations};
@@ -90,9 +91,8 @@ fn actions_after(cluster: &Cluster, first: ActionIdx) -> BTreeSet<ActionIdx> {
 
 /// Whether two nodes are the same location for a colocation.
 fn is_same_location(cluster: &Cluster, colocation: &Colocation, nodes: [NodeIdx; 2]) -> bool {
-    let target = cluster[colocation.dependent].meta("container-attribute-target");
-    let [one, two] = nodes.map(|it| cluster.node_attr(it, &colocation.attribute, target, false));
-    one == two
+    let value = |node| attr_for(cluster, colocation.dependent, node, &colocation.attribute, false);
+    same_attr_value(value(nodes[0]), value(nodes[1]))
 }
 
 /// The nodes on which a resource is active in this role.
