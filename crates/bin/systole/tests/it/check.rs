@@ -218,6 +218,26 @@ fn a_file_without_a_status_is_treated_as_a_started_cluster() {
     assert!(parts.iter().all(|part| text.contains(part)), "{text}");
 }
 
+/// [VQ-4] Of four nodes, n4 is down. The cluster therefore needs n3 to win a tie.
+#[test]
+fn the_tie_breaker_is_a_current_member() {
+    let scratch = Scratch::new("check-tie-breaker");
+    let mut edit = r"s/two_node: 1/auto_tie_breaker: 1\nauto_tie_breaker_node: highest/".to_owned();
+    for (id, state) in [
+        (3, r#"in_ccm="true" crmd="online" join="member" expected="member""#),
+        (4, r#"in_ccm="false" crmd="offline" join="down" expected="down""#),
+    ] {
+        let addresses = format!(r"ring0_addr: 192.0.2.{id}\nring1_addr: 198.51.100.{id}");
+        edit = format!(
+            r#"{edit}; s/^nodelist {{/&\nnode {{\nnodeid: {id}\nname: n{id}\n{addresses}\n}}/; s|</nodes>|<node id="{id}" uname="n{id}"/>&|; s|</status>|<node_state id="{id}" uname="n{id}" {state}/>&|; s/n2:2/&;n{id}:{id}/"#
+        );
+    }
+    let (_, text) = run(&scratch, &edit, CHECK);
+    let mut failures = findings(&text);
+    failures.retain(|it| it.starts_with("node-failure"));
+    assert_eq!(failures, ["node-failure:n3"], "{text}");
+}
+
 #[test]
 fn check_finds_faults_in_links_votes_and_timeouts() {
     let scratch = Scratch::new("check-conf");

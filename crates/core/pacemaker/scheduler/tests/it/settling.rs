@@ -99,7 +99,7 @@ fn a_promotion_that_would_return_is_kept() {
         assert!(small.actions().iter().any(|it| it.contains("_demote_0 ")));
         let planned = small.status(PLANNED);
         assert_eq!(changes(&planned), [""; 0]);
-        for (instance, reason) in [(holder, "is not the best"), (other, "despite its promotion")] {
+        for (instance, reason) in [(holder, "is not the best"), (other, "despite its total")] {
             let lines = text(&planned, &format!("db:{instance}"));
             assert!(lines[0].contains(reason), "{lines:?}");
         }

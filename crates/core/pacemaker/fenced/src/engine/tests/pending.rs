@@ -167,12 +167,11 @@ fn a_query_replaces_only_a_request_that_was_relayed_to_its_sender() {
     assert_eq!(others.map(is_replaced), [false; 3]);
 }
 
-/// [FENCE-36] The target's fencer is present, but never replies.
-#[test]
-fn a_repeated_request_goes_to_another_delegate_after_a_timeout() {
-    let mut bench = Bench::new();
+/// The delegates of three requests to fence n3, each of which ends with this `op-status`. The
+/// target's fencer is present, but never replies.
+fn delegates_of_failing_requests(mut bench: Bench, status: u8) -> [String; 3] {
     bench.set_peers(&["n1", "n2", "n3", "n4"]);
-    let delegates = [(); 3].map(|()| {
+    [(); 3].map(|()| {
         bench.now.mono = bench.now.mono + Duration::from_secs(1);
         bench.begin_fencing("n3");
         let id = bench.engine.operation_ids(|it| !it.state.is_complete()).remove(0);
@@ -189,16 +188,31 @@ fn a_repeated_request_goes_to_another_delegate_after_a_timeout() {
         while let Some(output) = bench.engine.poll_output() {
             match output {
                 EngineOutput::Send { to: Some(to), .. } if to != "n1" => {
-                    let timeout = format!(
-                        "<st-reply st_op='st_fence' st_remote_op='{id}' rc-code='1' op-status='2'/>"
+                    let failure = format!(
+                        "<st-reply st_op='st_fence' st_remote_op='{id}' rc-code='1' \
+                         op-status='{status}' st_device_id='g'/>"
                     );
-                    bench.receive(&to, &timeout);
+                    bench.receive(&to, &failure);
                     asked.push(to);
                 }
                 output => bench.perform(output),
             }
         }
         asked.join(" ")
-    });
-    assert_eq!(delegates, ["n2", "n4", "n2"]);
+    })
+}
+
+/// [FENCE-36]
+#[test]
+fn a_repeated_request_goes_to_another_delegate_after_a_timeout() {
+    assert_eq!(delegates_of_failing_requests(Bench::new(), 2), ["n2", "n4", "n2"]);
+}
+
+/// [FENCE-36]
+#[test]
+fn a_repeated_request_goes_to_another_delegate_after_a_failure_in_a_topology() {
+    let mut bench = Bench::new();
+    let level = "<fencing-level id='1' index='1' target='n3' devices='g'/>";
+    assert!(bench.request("st_level_add", "", level).is_ok());
+    assert_eq!(delegates_of_failing_requests(bench, 4), ["n2", "n4", "n2"]);
 }
