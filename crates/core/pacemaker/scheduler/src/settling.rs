@@ -55,15 +55,18 @@ pub(crate) fn plan(cluster: &Cluster, log_options: ScoreLogOptions) -> Plan {
     }
     let (layouts, cycle_start) = simulate_transitions(cluster, &first);
     let changes = |layout: &&Layout| layout.iter().filter(|(id, it)| current[*id] != **it).count();
-    let Some(target) = layouts[cycle_start..]
-        .iter()
+    let Some(direct) = layouts[cycle_start..].iter().min_by_key(changes) else { return first };
+    let after_abort = layouts_after_abort(cluster, &first, direct);
+    let alternatives = after_abort.iter().filter(|it| runs_as_much(it, direct));
+    let Some(target) = std::iter::once(direct)
+        .chain(alternatives)
         .min_by_key(changes)
         .filter(|it| !has_same_nodes(it, &layouts[0]))
     else {
         return first;
     };
     let mut pins = target.clone();
-    pins.retain(|id, _| layouts.iter().any(|layout| !layout[id].nodes.is_empty()));
+    pins.retain(|id, _| layouts.iter().chain([target]).any(|it| !it[id].nodes.is_empty()));
     // First try without pinning the resources that are stopped in every layout, because a pin hides
     // why they are stopped. If one of them then takes another resource's capacity, pin them too.
     let mut plans =
@@ -75,6 +78,34 @@ pub(crate) fn plan(cluster: &Cluster, log_options: ScoreLogOptions) -> Plan {
 /// transition.
 fn has_same_nodes(one: &Layout, other: &Layout) -> bool {
     one.iter().all(|(id, placement)| placement.nodes == other[id].nodes)
+}
+
+/// Whether `one` has at least as many active and promoted instances of each resource as `other`.
+fn runs_as_much(one: &Layout, other: &Layout) -> bool {
+    one.iter().all(|(id, it)| {
+        it.nodes.len() >= other[id].nodes.len() && it.promoted.len() >= other[id].promoted.len()
+    })
+}
+
+/// The layouts in which the cluster ends if the transition to `target` is aborted after its stops.
+/// The result is empty unless a healthy resource moves away from an available node.
+fn layouts_after_abort(cluster: &Cluster, first: &Plan, target: &Layout) -> Vec<Layout> {
+    let next_nodes = |rsc: RscIdx| &target[layout_id(first, rsc)].nodes;
+    let moves = |rsc: RscIdx| {
+        let leaves = |node: &NodeIdx| first.is_available(*node) && !next_nodes(rsc).contains(node);
+        !first[rsc].is(RscFlags::FAILED)
+            && !next_nodes(rsc).is_empty()
+            && first[rsc].running_on.iter().any(leaves)
+    };
+    if !primitives(first).into_iter().any(moves) {
+        return Vec::new();
+    }
+    let stopped = first.placed_on(cluster, |rsc| {
+        first[rsc].running_on.iter().copied().filter(|it| next_nodes(rsc).contains(it)).collect()
+    });
+    let resumed = revision::plan(&stopped, ScoreLogOptions::default(), &Layout::new());
+    let (mut layouts, cycle_start) = simulate_transitions(&stopped, &resumed);
+    layouts.split_off(cycle_start)
 }
 
 /// The layouts after this transition and the following ones, and the index from which they repeat.
@@ -138,13 +169,19 @@ impl Plan {
 
     /// A copy of `cluster` in which the resources are where this plan's transition leaves them.
     fn executed_on(&self, cluster: &Cluster) -> Cluster {
+        self.placed_on(cluster, |rsc| self.nodes_afterwards(rsc))
+    }
+
+    /// A copy of `cluster` in which each primitive is active on these nodes. One that is on its
+    /// assigned node has its next role.
+    fn placed_on(&self, cluster: &Cluster, nodes_of: impl Fn(RscIdx) -> Vec<NodeIdx>) -> Cluster {
         let mut next = cluster.clone();
         next.reasons = None;
         next.resources.iter_mut().for_each(|rsc| rsc.running_on.clear());
         self.node_order.iter().for_each(|node| next[*node].running.clear());
         let mut active = Vec::new();
         for rsc in primitives(self).into_iter().rev() {
-            let nodes = self.nodes_afterwards(rsc);
+            let nodes = nodes_of(rsc);
             let is_placed = self[rsc].assigned_node().is_some_and(|node| nodes == [node]);
             if is_placed || nodes.is_empty() {
                 let resource = &mut next[rsc];

@@ -52,6 +52,31 @@ fn an_indirect_dependent_without_influence_does_not_cause_a_second_start() {
 }
 
 #[test]
+fn a_move_that_an_abort_would_reverse_is_not_begun() {
+    // The order of assignment depends on how many members of `g` are active.
+    let member = |id, meta: &[(&str, &str)], size| primitive(id, meta, &cpu(id, size));
+    let members =
+        [member("a", &[], 1), member("b", &[], 2), member("c", &[("maintenance", "true")], 2)];
+    let sticky = [("resource-stickiness", "1000")];
+    let clone = [sticky[0], ("clone-max", "2")];
+    let small = without_probes(3)
+        .option("placement-strategy", "balanced")
+        .node_set(0, &cpu("one", 6))
+        .node_set(1, &cpu("two", 5))
+        .node_set(2, &cpu("three", 7))
+        .resource(&collective("clone", "xs", &clone, &member("x", &[], 3)))
+        .resource(&collective("group", "f", &sticky, &member("y", &[], 1)))
+        .resource(&collective("group", "g", &sticky, &members.concat()))
+        .ran(0, "x", "start", 0)
+        .ran(2, "x", "start", 0)
+        .ran(1, "y", "start", 0);
+    assert_eq!(changes(&small), ["a_start_0 two", "b_start_0 two"]);
+    let half_started = small.ran(1, "a", "start", 0);
+    assert_eq!(changes(&half_started), ["a_start_0 three", "a_stop_0 two", "b_start_0 three"]);
+    assert_eq!(changes(&half_started.status(PLANNED)), ["b_start_0 two"]);
+}
+
+#[test]
 fn a_placement_that_would_return_is_kept() {
     // Node one has room for one instance. The clone that is not active there is assigned first.
     let small = |holder| {
