@@ -2,7 +2,7 @@
 
 use pcmk_types::Task;
 use sansio::mutant;
-use sched_model::{ActionFlags, ActionIdx, NodeIdx, OrderingFlags, RscFlags, RscIdx};
+use sched_model::{ActionFlags, ActionIdx, NodeIdx, OrderingFlags, Role, RscFlags, RscIdx};
 
 use super::ActionScheduler;
 use super::primitive::schedule_cleanup;
@@ -79,6 +79,7 @@ impl ActionScheduler<'_> {
                 self.cluster.actions[to].flags.insert(ActionFlags::MIGRATABLE);
                 self.cluster.actions[to].needs = needs;
                 self.order_own(rsc, Task::Monitor, Task::MigrateTo, OrderingFlags::ORDERED);
+                self.demote_before_migration(rsc);
                 // A stop of the target's connection can make only `migrate_to` unrunnable, and
                 // `migrate_from` alone would activate the resource on a second node.
                 let both = blocks | OrderingFlags::UNRUNNABLE_FIRST_BLOCKS;
@@ -103,6 +104,14 @@ impl ActionScheduler<'_> {
             }
         }
         self.set_migration_nodes(from, current, target);
+    }
+
+    /// [MIGRATE-5] After `migrate_to`, the source has nothing left to demote.
+    fn demote_before_migration(&mut self, rsc: RscIdx) {
+        if self.cluster.verdict.is_planned && self.cluster[rsc].role == Role::Promoted {
+            let relation = OrderingFlags::ORDERED | OrderingFlags::UNRUNNABLE_FIRST_BLOCKS;
+            self.order_own(rsc, Task::Demote, Task::MigrateTo, relation);
+        }
     }
 
     fn set_migration_nodes(&mut self, action: ActionIdx, source: NodeIdx, target: NodeIdx) {

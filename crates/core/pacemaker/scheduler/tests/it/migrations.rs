@@ -1,7 +1,7 @@
 //! Migrations that were interrupted, or that cannot be executed.
 
 use crate::cluster::{TestCluster, entry, primitive};
-use crate::orders::assert_sequence;
+use crate::orders::{assert_sequence, is_sequence};
 use crate::planned::{FAR, PLANNED, connection};
 use crate::roles::{ban, clone, cluster, does};
 
@@ -61,6 +61,19 @@ fn leaving(planner: &str) -> TestCluster {
 fn no_monitor_starts_behind_a_pending_migration() {
     let is_monitored = |planner| does(&leaving(planner), "vm_monitor_10000 one");
     assert!(is_monitored("") && !is_monitored(PLANNED));
+}
+
+/// [MIGRATE-5]
+#[test]
+fn a_promoted_instance_is_demoted_before_it_migrates() {
+    let meta = [("clone-max", "1"), ("promotable", "true")];
+    let small = cluster(2)
+        .resource(&clone("vms", &meta, &primitive("vm", &[MIGRATABLE], "")))
+        .constraint(&ban("vms", "one"))
+        .ran(0, "vm", "promote", 0);
+    let sequence = ["vm_demote_0", "vm_migrate_to_0"];
+    assert!(!is_sequence(&small, &sequence));
+    assert_sequence(&small.status(PLANNED), &sequence);
 }
 
 #[test]
