@@ -1,22 +1,21 @@
 //! Runs the planner, the scheduler and the resulting transition in turn, until the cluster is idle.
 
+mod resets;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use cib_status::Entry;
 use ha_xml::Document;
 use pcmk_types::Task;
-use pcmk_types::interval::interval_ms_or_zero;
-use pcmk_types::options::cluster::TRANSITION_DELAY;
 use planner::simulation::{SimulatedCib, SimulationError};
-use sched_model::role::NoQuorumPolicy;
 use sched_model::{ActionIdx, Cluster, NodeIdx, RscFlags, RscIdx, UnpackOptions};
 use scheduler::{Plan, ScoreLogOptions};
 use transition::{Action, ActionKind};
 
-use super::aborts::{aborted_actions, first_actions};
+use super::aborts::aborted_actions;
 use super::environment::Environment;
 use super::placement::Placement;
-use super::{Change, ChangeKind, ForecastError, HostLoss, Step, quorum};
+use super::{Change, ChangeKind, ForecastError, HostLoss, Step};
 
 /// A cluster that is still busy after this many transitions is taken to be in a cycle.
 pub(super) const TRANSITIONS_MAX: usize = 20;
@@ -381,101 +380,11 @@ impl<'a> Simulation<'a> {
         }
     }
 
-    /// With nothing but watchdogs, the fencing of a host takes longer than sbd waits on a remote
-    /// node with resources. The node survives only if another host connects to it first.
-    fn reset_hosted_remotes(
-        &mut self,
-        cluster: &mut Cluster,
-        lost: &[NodeIdx],
-    ) -> Result<(), ForecastError> {
-        let has_device = super::primitives(cluster).any(|rsc| {
-            cluster[rsc].is(RscFlags::FENCE_DEVICE)
-                && cluster[rsc].def.attr("type") != Some("fence_watchdog")
-                && !cluster.is_disabled(rsc)
-        });
-        let is_diskless = self.environment.sbd_settings().iter().any(|it| it.disks.is_empty());
-        if has_device || !is_diskless || !cluster.options.fencing_enabled {
-            return Ok(());
-        }
-        let mut hosted = Vec::new();
-        for node in cluster.node_order.clone() {
-            if let Some(connection) = cluster[node].connection
-                && cluster.is_remote_node(node)
-                && cluster.current_node(connection).is_some_and(|host| lost.contains(&host))
-                && !cluster[node].running.is_empty()
-            {
-                hosted.push((node, connection));
-            }
-        }
-        if hosted.is_empty() {
-            return Ok(());
-        }
-        let reconnected = self.reconnected_in_time(cluster, lost)?;
-        for (node, connection) in hosted {
-            if !reconnected.contains(&*cluster[node].name) {
-                self.fail_remote(cluster, node, connection)?;
-                self.take_down(cluster, node);
-                let reason = "sbd resets it before another host can connect to it";
-                self.self_fenced.insert(cluster[node].name.to_string(), reason);
-            }
-        }
-        Ok(())
-    }
-
-    /// The remote nodes that get a new host within sbd's timeout after the nodes in `lost` crash.
-    fn reconnected_in_time(
-        &self,
-        cluster: &mut Cluster,
-        lost: &[NodeIdx],
-    ) -> Result<BTreeSet<String>, ForecastError> {
-        let delay_ms = interval_ms_or_zero(Some(cluster.options.raw(&TRANSITION_DELAY)));
-        if self.environment.sbd_settings().iter().any(|it| it.watchdog_ms <= delay_ms) {
-            return Ok(BTreeSet::new());
-        }
-        let mut trial = self.clone();
-        trial.crash(cluster, lost)?;
-        let plan = trial.schedule()?;
-        let first = first_actions(&plan);
-        let actions = plan.graph().synapses.iter().flat_map(|synapse| &synapse.actions);
-        let immediate = actions.filter(|it| first.contains(&it.header.id));
-        Ok(immediate.filter_map(|it| started_connection(&plan, it)).map(str::to_owned).collect())
-    }
-
     /// Ends the resources of a node. Only a guest can return, because the cluster starts it.
     fn take_down(&mut self, cluster: &Cluster, node: NodeIdx) {
         let name = &*cluster[node].name;
         self.placement.lose_node(name);
         self.down.extend((!cluster.is_guest(node)).then(|| name.to_owned()));
-    }
-
-    /// Ends the quorum if too many of the members of `cluster` have gone down since.
-    fn count_votes(&mut self, cluster: &Cluster) -> Result<(), ForecastError> {
-        let down: Vec<&str> = self.down.iter().map(String::as_str).collect();
-        if down.is_empty()
-            || !cluster.quorate
-            || quorum::is_kept(self.environment.votes().as_ref(), cluster, &down)
-        {
-            return Ok(());
-        }
-        self.edit(|cib| cib.set_quorum("0"))?;
-        let mut sbd = self.environment.sbd_settings().into_iter();
-        let reason = match cluster.options.no_quorum {
-            NoQuorumPolicy::Ignore => return Ok(()),
-            NoQuorumPolicy::Fence => "no-quorum-policy fences the nodes that have lost quorum",
-            _ if sbd.any(|it| it.disks.is_empty() && !it.ignores_cluster) => {
-                "diskless sbd resets a node that has lost quorum, which may stop resources first"
-            }
-            _ => return Ok(()),
-        };
-        for &index in &cluster.node_order {
-            let node = &cluster[index];
-            if node.online && !node.is_remote() && !self.down.contains(&*node.name) {
-                self.edit(|cib| cib.lose_member(node))?;
-                self.take_down(cluster, index);
-                self.self_fenced.insert(node.name.to_string(), reason);
-            }
-        }
-        Ok(())
     }
 
     fn edit<T>(
