@@ -39,6 +39,9 @@ fn an_arm_node_takes_over_a_service_and_is_fenced() {
     cluster.sh(1, "crm_resource --ban -r vip -N n2");
     cluster.wait_until(1, HAS_ADDRESS);
     cluster.sh(1, "crm_attribute -t rsc_defaults -n resource-stickiness -v 100");
+    // After its fencing, n1 may rejoin before the slow guest has started the service.
+    let preference = "<rsc_location id='arm' rsc='vip' node='n3' score='50'/>";
+    cluster.sh(1, &format!("cibadmin --create -o constraints --xml-text \"{preference}\""));
 
     cluster.boot_guest();
     cluster.wait_until(ARM, "crm_mon -1 | grep -F 'Online: [ n1 n2 n3 ]'");
