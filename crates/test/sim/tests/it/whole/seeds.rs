@@ -31,6 +31,15 @@ fn every_failover_trial_passes_with_and_without_the_option() {
     }
 }
 
+/// A promoted instance migrates, and diskless sbd resets the last hosts of a remote node.
+#[test]
+fn rare_events_get_true_forecasts() {
+    for seed in [649_028_091_107, 649_028_091_323] {
+        let summary = campaign(&Generated::Forecasts, seed, CampaignExtent::Seeds(1), None, |_| {});
+        assert_eq!(summary.failed, []);
+    }
+}
+
 /// Overlapping faults with lost records, most of them on two nodes.
 #[test]
 fn rare_incidents_get_true_reports() {

@@ -3,8 +3,8 @@
 
 use pcmk_types::interval::stonith_watchdog_ms;
 use pcmk_types::options::cluster::{
-    CLUSTER_DELAY, DC_DEADTIME, PRIORITY_FENCING_DELAY, STONITH_TIMEOUT, STONITH_WATCHDOG_TIMEOUT,
-    TRANSITION_DELAY,
+    BATCH_LIMIT, CLUSTER_DELAY, DC_DEADTIME, PRIORITY_FENCING_DELAY, STONITH_TIMEOUT,
+    STONITH_WATCHDOG_TIMEOUT, TRANSITION_DELAY,
 };
 
 use super::{Checker, Violation, availability};
@@ -59,12 +59,24 @@ pub(in crate::stacks::whole::generated) fn reaction_ns(
         let mut bound = PROTOCOL_NS + MONITOR_MS * MILLI + config.time_ns(&DC_DEADTIME);
         bound += ops.map(|op| op.interval_s * SECOND).max().unwrap_or(0);
         bound += 4 * (op_time_ns(config, "start-delay") + config.time_ns(&TRANSITION_DELAY));
+        bound += serial_delays_ns(config);
         if truth.episode.has_daemon_fault {
             // The DC may have to wait for a result that was lost.
             bound += action_ns(config) + config.time_ns(&CLUSTER_DELAY);
         }
         bound + remote_ns(config, violation)
     })
+}
+
+/// With a `batch-limit`, the `start-delay`s of monitors and of fence devices pass one after another.
+/// Those actions do not count as progress.
+fn serial_delays_ns(config: &Config) -> u64 {
+    let limit = config.property(&BATCH_LIMIT).parse::<u64>().unwrap_or(0);
+    let nodes = config.nodes.len();
+    let monitors: usize = config.members().map(|it| it.limit(Role::Started)).sum();
+    // There is at most one device per node, with a probe on each node, a start and a monitor.
+    let actions = (monitors + nodes * (nodes + 2)) as u64;
+    actions.checked_div(limit).unwrap_or(0) * op_time_ns(config, "start-delay")
 }
 
 /// Each cluster node may try to connect to each remote node. A resource that cannot run on a

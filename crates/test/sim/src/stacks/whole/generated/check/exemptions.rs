@@ -327,7 +327,7 @@ fn skips_fencing(member: Member<'_>) -> bool {
         || matches!(member.meta("requires"), Some("nothing" | "quorum"))
 }
 
-fn is_unmanaged(truth: &Truth, member: Member<'_>) -> bool {
+pub(in crate::stacks::whole::generated) fn is_unmanaged(truth: &Truth, member: Member<'_>) -> bool {
     let config = member.config;
     let in_maintenance = |node| config.node_attribute(node, "maintenance").is_some();
     config.is_on(&MAINTENANCE_MODE)

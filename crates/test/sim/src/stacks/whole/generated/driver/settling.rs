@@ -91,12 +91,11 @@ impl Driver {
             && self.truth.now < self.wait.acted_at + bounds::quiet_ns(&self.truth)
     }
 
-    /// A recurring monitor counts during a transition, which may be waiting for its first run.
+    /// A transition counts even without an agent: it may be waiting for a `start-delay` or a connection.
     fn has_action_in_flight(&self) -> bool {
-        let has_transition =
-            self.truth.nodes.values().any(|it| it.controller_state == "S_TRANSITION_ENGINE");
-        let has_agent = self.children.values().any(|it| matches!(it.work, Work::Agent(_)));
-        (has_transition && has_agent) || self.pending_calls().next().is_some()
+        let mut nodes = self.truth.nodes.values();
+        nodes.any(|it| it.is_up() && it.controller_state == "S_TRANSITION_ENGINE")
+            || self.pending_calls().next().is_some()
     }
 
     /// A forecast describes the state after each cluster node has tried to reach a dead remote node.

@@ -7,9 +7,11 @@ use inspect::audit::{Evidence, FailureImpact};
 use inspect::forecast::{Forecast, HostLoss, Impact, Proposal, Request};
 use sansio::observe::Node;
 
+use crate::stacks::whole::generated::check::is_unmanaged;
 use crate::stacks::whole::generated::config::{Role, Verb};
 use crate::stacks::whole::generated::service::Call;
 use crate::stacks::whole::generated::truth::Truth;
+use crate::stacks::whole::remotes::is_remote;
 
 /// The counter of the forecasts that were compared with the truth.
 pub(in super::super) const COMPARED: &str = "checked: forecast";
@@ -111,9 +113,10 @@ impl Prediction {
         if self.has_abort && has(&needless, "migrate_to") {
             return Ok("exempt: a restart instead of a migration after an attribute change");
         }
+        let may_precede_reset = |action: &String| self.may_precede_reset(truth, action);
         let counter = match predicted == self.executed {
             true => COMPARED,
-            false if needless.is_empty() && missing.iter().all(|it| self.may_precede_reset(it)) => {
+            false if needless.is_empty() && missing.iter().all(may_precede_reset) => {
                 "exempt: stops before a reset, which plan has announced"
             }
             false if self.has_abort => "exempt: other actions after an attribute change",
@@ -135,13 +138,15 @@ impl Prediction {
         }
     }
 
-    /// How far a node gets with its stops depends on the speed of the agents.
-    fn may_precede_reset(&self, action: &str) -> bool {
+    /// How far a node gets with its stops, also on remote nodes, depends on the speed of the agents.
+    fn may_precede_reset(&self, truth: &Truth, action: &str) -> bool {
+        let node = action.rsplit(' ').next().unwrap_or_default();
+        let is_on_remote = truth.node_named(node).is_some_and(is_remote);
         let mut resets = self.plan.changes.iter().filter(|change| {
             change.reasons.iter().any(|it| it.ends_with("may stop resources first"))
         });
         ["stop ", "demote "].iter().any(|verb| action.starts_with(verb))
-            && resets.any(|node| action.ends_with(&format!(" on {}", node.subject)))
+            && resets.any(|it| is_on_remote || it.subject == node)
     }
 
     fn compare_impact(&self, truth: &Truth) -> Result<(), String> {
@@ -186,8 +191,14 @@ impl Prediction {
             !self.numbered.contains(rsc)
                 && truth.config().member(rsc).is_some_and(|it| !it.is_clone_with("globally-unique"))
         };
-        let wrong = (lost.difference(&stops).chain(stops.difference(lost).filter(is_single)))
-            .chain(self.interrupted.difference(&listed));
+        // The cluster does not notice that a service in maintenance has died.
+        let is_known = |service: &&Service| {
+            let member = truth.config().member(&service.0);
+            self.working.contains(service) || member.is_none_or(|it| !is_unmanaged(truth, it))
+        };
+        let needless = stops.difference(lost).filter(is_single).filter(is_known);
+        let wrong =
+            (lost.difference(&stops).chain(needless)).chain(self.interrupted.difference(&listed));
         match Vec::from_iter(wrong)[..] {
             [] => Ok(()),
             ref wrong => Err(format!("check is wrong about {wrong:?}: {failure:?}")),
