@@ -122,7 +122,18 @@ impl Plan {
 
     /// Adds what this plan shows to be impossible to the exclusions that it was computed with.
     fn find_exclusions(&self, exclusions: &mut Exclusions) {
-        self.readmit(exclusions);
+        let unreachable = std::mem::take(&mut exclusions.unreachable);
+        let previous = exclusions.clone();
+        self.restrict_assignment(exclusions);
+        // An action that is unreachable with this assignment may be reachable with the next one.
+        if *exclusions == previous {
+            exclusions.unreachable = unreachable;
+            self.find_unreachable(exclusions);
+        }
+    }
+
+    /// Adds the left-out actions on which notifications or monitors depend.
+    fn find_unreachable(&self, exclusions: &mut Exclusions) {
         for action in self.diagnostics.dropped.iter().map(|idx| &self.actions[*idx]) {
             let is_new = action.rsc.is_some_and(|rsc| {
                 self[self.uber_parent(rsc)].is(RscFlags::NOTIFY)
@@ -139,6 +150,11 @@ impl Plan {
             let (key, matters) = ((Arc::clone(&action.key), action.node), is_new || keeps_running);
             exclusions.unreachable.extend(matters.then(|| (key, action.reason.clone())));
         }
+    }
+
+    /// Updates the exclusions that apply before the resources are assigned.
+    fn restrict_assignment(&self, exclusions: &mut Exclusions) {
+        self.readmit(exclusions);
         let all = primitives(self).into_iter();
         exclusions.unmigratable.extend(all.filter(|rsc| self.abandons_migration(*rsc)));
         let all = primitives(self).into_iter();

@@ -31,10 +31,11 @@ fn every_failover_trial_passes_with_and_without_the_option() {
     }
 }
 
-/// A promoted instance migrates, and diskless sbd resets the last hosts of a remote node.
+/// A revised plan starts a clone with notifications, a promoted instance migrates, and diskless sbd
+/// resets the last hosts of a remote node.
 #[test]
 fn rare_events_get_true_forecasts() {
-    for seed in [649_028_091_107, 649_028_091_323] {
+    for seed in [195_014, 649_028_091_107, 649_028_091_323] {
         let summary = campaign(&Generated::Forecasts, seed, CampaignExtent::Seeds(1), None, |_| {});
         assert_eq!(summary.failed, []);
     }
