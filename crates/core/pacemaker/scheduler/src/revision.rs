@@ -15,7 +15,7 @@ use sched_model::{
     ActionFlags, ActionIdx, Cluster, LocationKind, OrderingFlags, Role, RscFlags, RscIdx,
 };
 
-use crate::assignment::interleave::missing_partner;
+use crate::assignment::interleave::{is_partner, missing_partner};
 use crate::common::graph_filter::belongs_in_graph;
 use crate::common::resources::primitives;
 use crate::exclusions::{BlockedAssignment, Exclusions, Layout, Prerequisite};
@@ -104,8 +104,7 @@ impl Plan {
         exclusions.blocked.retain(|(id, node), (first, role)| {
             let top =
                 self.first_instances.get(id).map(|rsc| self.uber_parent(*rsc)).filter(|top| {
-                    let is_paired =
-                        is_true(self[*top].meta("interleave")) && self[*first].as_clone().is_some();
+                    let is_paired = is_partner(self, &self.constraints.orderings, *top, *first);
                     let serves = |instance: &RscIdx| {
                         self.location(*instance, LocationKind::Assigned) == Some(*node)
                             && self.will_have_role(*instance, *role)

@@ -179,6 +179,18 @@ fn partners(
     })
 }
 
+/// Whether the start or promotion of an instance of `clone` needs one of `first` on its own node.
+pub(crate) fn is_partner(
+    cluster: &Cluster,
+    orderings: &Orderings,
+    clone: RscIdx,
+    first: RscIdx,
+) -> bool {
+    [Task::Start, Task::Promote]
+        .iter()
+        .any(|task| partners(cluster, orderings, clone, task, false).any(|(it, _)| it == first))
+}
+
 /// Finds an assigned clone that will lack, on `node`, the role that `task` of `clone` needs there.
 /// Returns that clone and the role.
 pub(crate) fn missing_partner(

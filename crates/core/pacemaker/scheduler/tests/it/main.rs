@@ -23,6 +23,7 @@ mod recheck;
 mod recovery;
 mod recurring;
 mod relations;
+mod revisions;
 mod roles;
 mod settling;
 mod summaries;

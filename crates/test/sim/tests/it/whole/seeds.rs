@@ -31,7 +31,7 @@ fn every_failover_trial_passes_with_and_without_the_option() {
     }
 }
 
-/// A revised plan starts a clone with notifications, a promoted instance migrates, and diskless sbd
+/// A revised plan starts the last of five ordered resources, a promoted instance migrates, and diskless sbd
 /// resets the last hosts of a remote node.
 #[test]
 fn rare_events_get_true_forecasts() {
