@@ -15,7 +15,7 @@ use sched_model::{
     ActionFlags, ActionIdx, Cluster, LocationKind, OrderingFlags, Role, RscFlags, RscIdx,
 };
 
-use crate::assignment::interleave::missing_partner;
+use crate::assignment::interleave::{is_partner, missing_partner};
 use crate::common::graph_filter::belongs_in_graph;
 use crate::common::resources::primitives;
 use crate::exclusions::{BlockedAssignment, Exclusions, Layout, Prerequisite};
@@ -104,8 +104,7 @@ impl Plan {
         exclusions.blocked.retain(|(id, node), (first, role)| {
             let top =
                 self.first_instances.get(id).map(|rsc| self.uber_parent(*rsc)).filter(|top| {
-                    let is_paired =
-                        is_true(self[*top].meta("interleave")) && self[*first].as_clone().is_some();
+                    let is_paired = is_partner(self, &self.constraints.orderings, *top, *first);
                     let serves = |instance: &RscIdx| {
                         self.location(*instance, LocationKind::Assigned) == Some(*node)
                             && self.will_have_role(*instance, *role)
@@ -122,7 +121,18 @@ impl Plan {
 
     /// Adds what this plan shows to be impossible to the exclusions that it was computed with.
     fn find_exclusions(&self, exclusions: &mut Exclusions) {
-        self.readmit(exclusions);
+        let unreachable = std::mem::take(&mut exclusions.unreachable);
+        let previous = exclusions.clone();
+        self.restrict_assignment(exclusions);
+        // An action that is unreachable with this assignment may be reachable with the next one.
+        if *exclusions == previous {
+            exclusions.unreachable = unreachable;
+            self.find_unreachable(exclusions);
+        }
+    }
+
+    /// Adds the left-out actions on which notifications or monitors depend.
+    fn find_unreachable(&self, exclusions: &mut Exclusions) {
         for action in self.diagnostics.dropped.iter().map(|idx| &self.actions[*idx]) {
             let is_new = action.rsc.is_some_and(|rsc| {
                 self[self.uber_parent(rsc)].is(RscFlags::NOTIFY)
@@ -139,6 +149,11 @@ impl Plan {
             let (key, matters) = ((Arc::clone(&action.key), action.node), is_new || keeps_running);
             exclusions.unreachable.extend(matters.then(|| (key, action.reason.clone())));
         }
+    }
+
+    /// Updates the exclusions that apply before the resources are assigned.
+    fn restrict_assignment(&self, exclusions: &mut Exclusions) {
+        self.readmit(exclusions);
         let all = primitives(self).into_iter();
         exclusions.unmigratable.extend(all.filter(|rsc| self.abandons_migration(*rsc)));
         let all = primitives(self).into_iter();
