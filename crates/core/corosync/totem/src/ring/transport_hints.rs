@@ -59,9 +59,9 @@ impl Totem {
     }
 
     /// Sends a merge detect to a node that has become reachable, without waiting for the `merge`
-    /// timer.
+    /// timer. [KNET-24] While a ring forms, its token is sent again instead.
     pub fn announce_to(&mut self, now: Now, node: Node) {
-        let Phase::Operational(operational) = &self.phase else { return };
+        let Phase::Operational(operational) = &self.phase else { return self.retransmit_now(now) };
         let ring = &operational.ring;
         if ring.id.rep == self.ctx.me && !ring.members.contains(&node) {
             self.ctx.stats.memb_merge_detect_tx += 1;

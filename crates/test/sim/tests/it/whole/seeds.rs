@@ -31,6 +31,14 @@ fn every_failover_trial_passes_with_and_without_the_option() {
     }
 }
 
+/// [KNET-24] An isolated node returns at the end of `max_pause`, and is the representative.
+#[test]
+fn a_commit_token_is_repeated_when_its_link_comes_up() {
+    let one = CampaignExtent::Seeds(1);
+    let summary = campaign(&FailoverCampaign::MaxPause, 649_028_053_372, one, None, |_| {});
+    assert_eq!(summary.failed, []);
+}
+
 /// A revised plan starts the last of five ordered resources, a promoted instance migrates, and diskless sbd
 /// resets the last hosts of a remote node.
 #[test]
