@@ -8,6 +8,7 @@ use std::rc::Rc;
 use pcmk_types::options::cluster::{SHUTDOWN_LOCK, SHUTDOWN_LOCK_LIMIT};
 
 use super::{Driver, Timer, Work};
+use crate::stacks::whole::generated::case::Trait;
 use crate::stacks::whole::generated::check::{self, Checker, Status, Violation, bounds};
 use crate::stacks::whole::generated::config::{Config, SECOND};
 use crate::stacks::whole::generated::truth::{Episode, Truth};
@@ -36,7 +37,7 @@ impl Driver {
             let violation = Violation::new(Checker::Convergence, text);
             let is_overdue = waited > bounds::convergence_ns(&self.truth);
             if check::is_exempt(&self.truth, &violation) {
-                return is_overdue || !self.is_forecast_in_progress();
+                return is_overdue || !self.is_busy_for_forecast();
             } else if is_overdue {
                 self.violation = Some(violation);
                 return false;
@@ -48,7 +49,7 @@ impl Driver {
         // The full check is expensive, so it runs less often the longer nothing happens.
         self.wait.check_at = now + (stalled / 8).min(10 * SECOND);
         let open = check::at_rest(&self.truth, &self.world, self.wait.progress_at);
-        if open.is_empty() && now - self.wait.busy_at >= SECOND && !self.is_forecast_in_progress() {
+        if open.is_empty() && now - self.wait.busy_at >= SECOND && !self.is_busy_for_forecast() {
             self.begin_episode();
             return true;
         }
@@ -84,10 +85,10 @@ impl Driver {
         }
     }
 
-    /// Whether the cluster may still be executing what was forecast. The checkers cannot tell, because
-    /// an exemption can excuse a busy DC.
-    fn is_forecast_in_progress(&self) -> bool {
-        self.prediction.is_some()
+    /// Whether the cluster is too busy for a forecast to be made or compared. The checkers cannot
+    /// tell, because an exemption can excuse a busy DC.
+    fn is_busy_for_forecast(&self) -> bool {
+        self.site.has(Trait::Forecast)
             && self.truth.now < self.wait.acted_at + bounds::quiet_ns(&self.truth)
     }
 
