@@ -179,6 +179,14 @@ impl Action {
         self.header.operation == Task::Monitor && self.interval_ms() == 0
     }
 
+    /// Whether the action concerns the connection to a remote node.
+    pub fn is_connection(&self) -> bool {
+        self.resource.as_ref().is_some_and(|resource| {
+            resource.agent.as_deref() == Some("remote")
+                && resource.provider.as_deref() == Some("pacemaker")
+        })
+    }
+
     /// The action's timeout plus its `start-delay`.
     pub fn timeout_ms(&self) -> u64 {
         let amount = |name| self.meta(name).and_then(parse_i32).unwrap_or(0).max(0);

@@ -69,9 +69,12 @@ fn counts_as_migration(action: &Action) -> bool {
 }
 
 /// The cluster nodes that an action counts for. Only resource actions count.
+///
+/// The monitor of a remote connection runs no agent. It must not wait for actions on its remote
+/// node, because those hang until it has detected the loss of that node.
 pub(crate) fn counted_nodes(action: &Action) -> Vec<&str> {
     let header = &action.header;
-    if header.kind != ActionKind::Resource {
+    if header.kind != ActionKind::Resource || action.is_connection() && action.interval_ms() > 0 {
         return Vec::new();
     }
     if let Some(router) = &header.router {

@@ -15,7 +15,7 @@ use sansio::edge::Level;
 use sansio::mutant;
 use transition::{Action, ActionKind};
 
-use super::transition::{Abort, Transition, ignores_failure, is_connection, target};
+use super::transition::{Abort, Transition, ignores_failure, target};
 use crate::fsm::{Fsm, Signal, State};
 use crate::links::attrd::AttrdLink;
 use crate::links::cib::{CibLink, CibRequest};
@@ -258,7 +258,7 @@ impl Results<'_> {
             return self.abort(abort.by(result.key));
         }
         let is_ignored = ignores_failure(action);
-        let connects = is_connection(action) && action.header.operation == Task::Start;
+        let connects = action.is_connection() && action.header.operation == Task::Start;
         let is_unexecuted = result.is_unexecuted(action);
         if is_unexecuted
             || (result.rc != target_rc && !(is_ignored && may_ignore(action, result.rc)))
@@ -267,7 +267,7 @@ impl Results<'_> {
             // [CTRL-58] After a refresh, each active resource would otherwise cost a transition.
             let is_discovery = action.is_probe()
                 && !is_unexecuted
-                && !is_connection(action)
+                && !action.is_connection()
                 && matches!(result.rc, ocf::OK | ocf::PROMOTED)
                 && !self.transition.is_found_elsewhere(action);
             let abort = Abort::restart("Event failed").by(result.key).below(priority);
@@ -406,7 +406,7 @@ fn may_ignore(action: &Action, rc: i32) -> bool {
 /// of any priority wait for remote connections without having them as inputs.
 fn abort_priority(action: &Action, priority: i32) -> i32 {
     let is_missed = mutant::active("CTRL-62/remove") || mutant::active("CTRL-62/weaken");
-    if is_connection(action) && !is_missed { INFINITY } else { priority.saturating_add(1) }
+    if action.is_connection() && !is_missed { INFINITY } else { priority.saturating_add(1) }
 }
 
 fn label(transition: i64, action: i64, result: &ActionResult<'_>) -> String {

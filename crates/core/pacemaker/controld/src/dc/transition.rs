@@ -24,9 +24,7 @@ use sansio::edge::Level;
 use transition::{Action, ActionIndex, ActionKind, GraphExecution, NextStep, PassStatus};
 
 pub(crate) use self::abort::Abort;
-pub(crate) use self::action::{
-    ignores_failure, is_connection, is_no_wait, is_unfencing, router, target,
-};
+pub(crate) use self::action::{ignores_failure, is_no_wait, is_unfencing, router, target};
 use self::attempts::Attempts;
 use self::gate::Gate;
 pub(crate) use self::gate::{Limits, Order, ProbeBatch};

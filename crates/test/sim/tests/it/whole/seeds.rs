@@ -39,6 +39,13 @@ fn a_commit_token_is_repeated_when_its_link_comes_up() {
     assert_eq!(summary.failed, []);
 }
 
+/// [TRANS-18] A guest dies while its probes fill the job limit of its host.
+#[test]
+fn a_connection_is_monitored_despite_the_job_limit() {
+    let summary = campaign(&Generated::Random, 207_195, CampaignExtent::Seeds(1), None, |_| {});
+    assert_eq!(summary.failed, []);
+}
+
 /// A revised plan starts the last of five ordered resources, a promoted instance migrates, and diskless sbd
 /// resets the last hosts of a remote node.
 #[test]

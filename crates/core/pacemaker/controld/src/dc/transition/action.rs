@@ -28,23 +28,15 @@ pub(crate) fn ignores_failure(action: &Action) -> bool {
     action.meta("on_fail").is_some_and(|policy| policy.eq_ignore_ascii_case("ignore"))
 }
 
-/// Whether an action concerns the connection to a remote node.
-pub(crate) fn is_connection(action: &Action) -> bool {
-    action.resource.as_ref().is_some_and(|resource| {
-        resource.agent.as_deref() == Some("remote")
-            && resource.provider.as_deref() == Some("pacemaker")
-    })
-}
-
 /// The remote node that an action tries to connect to, if it is a connection's start.
 pub(super) fn started_connection(action: &Action) -> Option<&str> {
-    let is_start = is_connection(action) && action.header.operation == Task::Start;
+    let is_start = action.is_connection() && action.header.operation == Task::Start;
     action.resource.as_ref().filter(|_| is_start).map(|resource| &*resource.id)
 }
 
 /// The remote node whose connection an action migrates, if it is a connection's `migrate_from`.
 pub(super) fn moved_connection(action: &Action) -> Option<&str> {
-    let is_move = is_connection(action) && action.header.operation == Task::MigrateFrom;
+    let is_move = action.is_connection() && action.header.operation == Task::MigrateFrom;
     action.resource.as_ref().filter(|_| is_move).map(|resource| &*resource.id)
 }
 

@@ -5,7 +5,7 @@ use sansio::mutant;
 use transition::{Action, ActionKind};
 
 use super::Transition;
-use super::action::{is_connection, is_unfencing, target};
+use super::action::{is_unfencing, target};
 use crate::nodes::Nodes;
 
 impl Transition {
@@ -18,7 +18,7 @@ impl Transition {
     pub(crate) fn take_follow_up(&mut self, nodes: &Nodes) -> Option<&'static str> {
         let removes_node = |action: &Action| match action.header.operation {
             Task::Stonith => !is_unfencing(action) && !nodes.is_remote(target(action)),
-            Task::Stop => action.header.kind == ActionKind::Resource && is_connection(action),
+            Task::Stop => action.header.kind == ActionKind::Resource && action.is_connection(),
             _ => false,
         };
         if std::mem::take(&mut self.has_failed_role_change) && !mutant::active("CTRL-66/remove") {

@@ -9,9 +9,7 @@ use transition::{
     Action, ActionIndex, ActionKind, Executor, Graph, GraphExecution, InitiateOutcome, JobCounts,
 };
 
-use super::action::{
-    clone_name, is_connection, is_no_wait, is_unfencing, moved_connection, router, target,
-};
+use super::action::{clone_name, is_no_wait, is_unfencing, moved_connection, router, target};
 use super::attempts::Attempts;
 use super::index::GraphIndex;
 use super::probe_windows::ProbeWindows;
@@ -150,7 +148,7 @@ impl<'a> Gate<'a> {
         self.limits.queues_probes
             && action.header.operation == Task::Monitor
             && !is_no_wait(action)
-            && !is_connection(action)
+            && !action.is_connection()
             && self.index.connection_moves.get(target(action)).next().is_none()
     }
 
@@ -162,6 +160,7 @@ impl<'a> Gate<'a> {
         self.limits.queues_probes
             && action.interval_ms() > 0
             && action.header.operation == Task::Monitor
+            && !action.is_connection()
             && (self.index.probes_on.get(&router(action).to_lowercase()).rev())
                 .any(|at| is_unsent(at) && self.may_queue(execution.action(at)))
     }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use pcmk_types::Task;
 use transition::{Action, ActionIndex, GraphExecution};
 
-use super::action::{clone_name, is_connection, is_unfencing, moved_connection, router, target};
+use super::action::{clone_name, is_unfencing, moved_connection, router, target};
 use super::{GraphRun, Transition};
 
 /// The bounds of [`GraphIndex::probing_after_abort`], in milliseconds.
@@ -77,7 +77,7 @@ impl Transition {
     pub(crate) fn may_precede_arrival(&self, action: &Action) -> bool {
         let ends = action.resource.as_ref().zip(action.header.node.as_ref());
         (action.header.operation == Task::Stop || action.is_probe())
-            && !is_connection(action)
+            && !action.is_connection()
             && ends.is_some_and(|(rsc, node)| self.doubts.is_migrating_to(&rsc.id, &node.name))
     }
 }
@@ -89,7 +89,7 @@ impl GraphIndex {
             if action.is_probe() {
                 tables.probe_count += 1;
                 tables.probes_on.add(router(action).to_lowercase(), index);
-                tables.connection_probes.extend(is_connection(action).then_some(index));
+                tables.connection_probes.extend(action.is_connection().then_some(index));
                 if let Some(resource) = &action.resource {
                     tables.probes_of.add(clone_name(resource), index);
                 }
@@ -99,7 +99,7 @@ impl GraphIndex {
                 let ends = action.resource.as_ref().zip(action.meta("migrate_source"));
                 let key = ends.map(|(it, node)| (it.id.to_string(), node.to_owned()));
                 tables.migrations.extend(key.zip(Some(index)));
-            } else if is_connection(action) && action.header.operation == Task::Start {
+            } else if action.is_connection() && action.header.operation == Task::Start {
                 tables.connecting.extend(action.resource.iter().map(|it| it.id.to_string()));
             } else if action.header.operation.eq_ignore_case(&Task::Cancel) {
                 tables.cancellations.add(action.header.key.to_string(), index);

@@ -7,7 +7,7 @@ use pcmk_types::key::clone_strip;
 use planner::Doubts;
 use transition::{Action, Graph};
 
-use super::action::{is_connection, target};
+use super::action::target;
 
 /// Keeps the expression far below the limits of XPath parsers. A deletion aborts the transition,
 /// so the next one deletes more.
@@ -45,6 +45,6 @@ fn disturbed_node(action: &Action) -> Option<&str> {
     if action.header.operation == Task::Stonith {
         return Some(target(action));
     }
-    let changes_connection = is_connection(action) && action.interval_ms() == 0;
+    let changes_connection = action.is_connection() && action.interval_ms() == 0;
     action.resource.as_ref().filter(|_| changes_connection).map(|connection| &*connection.id)
 }
