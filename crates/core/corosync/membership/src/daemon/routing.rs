@@ -63,7 +63,7 @@ impl Membership {
                 let peer = journal::member(&self.config, Node(node.into()));
                 self.out.journal(&event_journal::Event::Link { peer, link, up });
             }
-            knet::Output::Reachable(node) => self.totem.announce_to(now, Node(node.into())),
+            knet::Output::Reachable(node) => self.totem.on_reachable(now, Node(node.into())),
             knet::Output::Resend => self.totem.retransmit_now(now),
         }
     }

@@ -60,7 +60,7 @@ impl Totem {
 
     /// Sends a merge detect to a node that has become reachable, without waiting for the `merge`
     /// timer. [KNET-24] While a ring forms, its token is sent again instead.
-    pub fn announce_to(&mut self, now: Now, node: Node) {
+    pub fn on_reachable(&mut self, now: Now, node: Node) {
         let Phase::Operational(operational) = &self.phase else { return self.retransmit_now(now) };
         let ring = &operational.ring;
         if ring.id.rep == self.ctx.me && !ring.members.contains(&node) {

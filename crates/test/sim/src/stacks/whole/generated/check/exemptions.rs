@@ -327,14 +327,19 @@ fn skips_fencing(member: Member<'_>) -> bool {
         || matches!(member.meta("requires"), Some("nothing" | "quorum"))
 }
 
-pub(in crate::stacks::whole::generated) fn is_unmanaged(truth: &Truth, member: Member<'_>) -> bool {
+fn is_unmanaged(truth: &Truth, member: Member<'_>) -> bool {
+    is_in_maintenance(truth, member)
+        || member.has_meta("is-managed", "false")
+        || member.ticket() == Some("freeze") && truth.has_lost_ticket
+}
+
+/// Unlike other unmanaged resources, one in maintenance is not monitored.
+pub(in super::super) fn is_in_maintenance(truth: &Truth, member: Member<'_>) -> bool {
     let config = member.config;
     let in_maintenance = |node| config.node_attribute(node, "maintenance").is_some();
     config.is_on(&MAINTENANCE_MODE)
-        || member.has_meta("is-managed", "false")
         || member.has_meta("maintenance", "true")
         || truth.has_run.iter().any(|(rsc, node)| rsc == member.id() && in_maintenance(*node))
-        || member.ticket() == Some("freeze") && truth.has_lost_ticket
 }
 
 fn cannot_fence(truth: &Truth, member: Member<'_>) -> bool {

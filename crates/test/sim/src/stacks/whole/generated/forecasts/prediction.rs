@@ -7,7 +7,7 @@ use inspect::audit::{Evidence, FailureImpact};
 use inspect::forecast::{Forecast, HostLoss, Impact, Proposal, Request};
 use sansio::observe::Node;
 
-use crate::stacks::whole::generated::check::is_unmanaged;
+use crate::stacks::whole::generated::check::is_in_maintenance;
 use crate::stacks::whole::generated::config::{Role, Verb};
 use crate::stacks::whole::generated::service::Call;
 use crate::stacks::whole::generated::truth::Truth;
@@ -194,7 +194,7 @@ impl Prediction {
         // The cluster does not notice that a service in maintenance has died.
         let is_known = |service: &&Service| {
             let member = truth.config().member(&service.0);
-            self.working.contains(service) || member.is_none_or(|it| !is_unmanaged(truth, it))
+            self.working.contains(service) || member.is_none_or(|it| !is_in_maintenance(truth, it))
         };
         let needless = stops.difference(lost).filter(is_single).filter(is_known);
         let wrong =
