@@ -80,6 +80,7 @@ fn monitor_blocked_promotions(cluster: &mut Cluster, unpromoted_ops: Vec<Unpromo
             }
         }
         cluster.actions.set_flag(monitor, ActionFlags::OPTIONAL, continues);
+        order_after_connection(cluster, monitor);
     }
 }
 
@@ -108,7 +109,22 @@ fn monitor_blocked_stops(cluster: &mut Cluster, missing_ops: Vec<MissingOp>) {
         if role == Role::Promoted {
             cluster.actions[monitor].expected_rc = Some("8");
         }
+        order_after_connection(cluster, monitor);
     }
+}
+
+/// An operation on a remote node waits for a required start of the node's connection, and is then
+/// sent again even if it was running. The other operations get this order before the orderings are
+/// applied.
+fn order_after_connection(cluster: &mut Cluster, monitor: ActionIdx) {
+    let connection = cluster.actions[monitor].node.and_then(|node| cluster[node].connection);
+    let start = connection
+        .and_then(|rsc| cluster.latest_action(rsc, &Task::Start, cluster[rsc].assigned_node()))
+        .filter(|idx| !cluster.actions[*idx].is(ActionFlags::OPTIONAL));
+    let Some(start) = start else { return };
+    let is_blocked = !cluster.actions[start].is(ActionFlags::RUNNABLE);
+    cluster.actions.set_flag(monitor, ActionFlags::OPTIONAL, is_blocked);
+    cluster.actions.order(start, monitor, AFTER);
 }
 
 /// Whether a healthy resource keeps running on a node that can monitor it, because its stop is

@@ -105,6 +105,35 @@ fn an_instance_whose_stop_and_promotion_are_blocked_keeps_its_monitor() {
     assert_eq!(monitors(&small(PLANNED)), [""; 0]);
 }
 
+/// [SCHED-21] The host of the connection has been fenced.
+#[test]
+fn the_monitor_of_a_blocked_promotion_waits_for_the_connection() {
+    let ops = "<operations><op id='u' name='monitor' interval='2s'/></operations>";
+    let meta = [("promotable", "true"), ("clone-max", "1")];
+    let small = TestCluster::of(1)
+        .fencing()
+        .option("enable-startup-probes", "false")
+        .resource("<primitive id='f' class='stonith' type='fence_x'/>")
+        .resource(FAR)
+        .history(0, connection("far", "monitor", 7))
+        .primitive("base", &[("target-role", "Stopped")], "")
+        .resource(&collective("clone", "dbs", &meta, &primitive("db", &[], ops)))
+        .constraint("<rsc_order id='o' first='base' then='dbs' then-action='promote'/>")
+        .constraint("<rsc_location id='l' rsc='dbs' node='far' score='100'/>")
+        .constraint(
+            "<rsc_location id='p' rsc='dbs'><rule id='r' role='Promoted' score='100'>\
+             <expression id='e' attribute='#uname' operation='defined'/></rule></rsc_location>",
+        )
+        .status(&format!(
+            "<node_state id='far' uname='far' remote_node='true' in_ccm='true'><lrm id='far'>\
+             <lrm_resources>{}</lrm_resources></lrm><transient_attributes id='far'>\
+             <instance_attributes id='t'><nvpair id='s' name='master-db' value='5'/>\
+             </instance_attributes></transient_attributes></node_state>",
+            entry("db", "start", 0)
+        ));
+    assert_sequence(&small.status(PLANNED), &["far_start_0", "db_monitor_2000"]);
+}
+
 /// [SCHED-65]
 #[test]
 fn an_instance_on_a_connected_remote_node_is_not_replaced_without_fencing() {
