@@ -17,15 +17,15 @@ pub struct MutantResult {
     pub tried: u64,
 }
 
-/// For each mutant of a stack, tries up to `limit` seeds from `first` on until one fails. A mutant
+/// For each of `mutants`, tries up to `limit` seeds from `first` on until one fails. A mutant
 /// is active in one thread only, so the searches run in parallel on all processors.
 pub fn search_mutants(
     subject: &dyn Subject,
+    mutants: &[&'static str],
     first: u64,
     limit: u64,
     mut progress: impl FnMut(&MutantResult),
 ) -> Vec<MutantResult> {
-    let mutants = subject.mutants();
     let next = AtomicUsize::new(0);
     let (sender, receiver) = mpsc::channel();
     let mut results = Vec::new();
@@ -33,7 +33,7 @@ pub fn search_mutants(
         let processors = std::thread::available_parallelism().map_or(1, usize::from);
         for _ in 0..processors {
             let sender = sender.clone();
-            let (mutants, next) = (&mutants, &next);
+            let next = &next;
             scope.spawn(move || {
                 while let Some(mutant) = mutants.get(next.fetch_add(1, Ordering::Relaxed)) {
                     if sender.send(search_one(subject, mutant, first, limit)).is_err() {

@@ -30,7 +30,7 @@ const USAGE: &str = "\
 usage: cargo xtask sim [--stack NAME] [--seeds N | --for TIME] [--from SEED] [--nodes N]
        cargo xtask sim [--stack NAME] --seed SEED [--nodes N] [--trace] [--shrink] [--mutant NAME]
        cargo xtask sim [--stack NAME] --scenario FILE [--seed SEED] [--trace]
-       cargo xtask sim [--stack NAME] --mutants [--seeds N] [--from SEED]
+       cargo xtask sim [--stack NAME] --mutants [--mutant NAME] [--seeds N] [--from SEED]
        cargo xtask sim --bench
 
   --stack NAME     Select the software that the nodes run:
@@ -60,7 +60,7 @@ usage: cargo xtask sim [--stack NAME] [--seeds N | --for TIME] [--from SEED] [--
   --trace          Print the trace, one line per event
   --shrink         Reduce a failing plan to a smaller one that still fails
   --scenario FILE  Run a scenario file (may be repeated)
-  --mutant NAME    Enable this mutant, a deliberate bug
+  --mutant NAME    Enable this mutant, a deliberate bug; with --mutants, search only for it
   --mutants        Enable each mutant in turn, and fail if one is not detected
   --bench          Measure simulated node-seconds per second with 5 and 32 nodes";
 
@@ -147,8 +147,8 @@ impl Command {
         if (self.trace || self.shrink) && self.seed.is_none() && self.scenarios.is_empty() {
             return Err("--trace and --shrink require --seed or --scenario".into());
         }
-        if self.mutant.is_some() && self.seed.is_none() {
-            return Err("--mutant requires --seed; use --mutants to run all mutants".into());
+        if self.mutant.is_some() && self.seed.is_none() && !self.mutants {
+            return Err("--mutant requires --seed or --mutants".into());
         }
         Ok(())
     }
@@ -157,6 +157,8 @@ impl Command {
         let good = if self.bench {
             stacks::miniature::bench();
             true
+        } else if self.mutants && self.mutant.is_some() {
+            self.run_mutants()
         } else if self.mutants {
             self.with_included(Self::run_mutants)
         } else if !self.scenarios.is_empty() {
@@ -313,14 +315,22 @@ impl Command {
     fn run_mutants(&self) -> bool {
         quiet_panics();
         let limit = self.seeds.unwrap_or(DEFAULT_SEEDS);
-        let results =
-            campaign::search_mutants(self.subject(), self.from.unwrap_or(1), limit, |result| {
-                let (mutant, tried) = (result.mutant, result.tried);
-                match &result.found {
-                    Some((seed, checker)) => println!("{mutant:<16} seed {seed:<6} {checker}"),
-                    None => println!("{mutant:<16} SURVIVED {tried} seeds"),
-                }
-            });
+        let mut mutants = self.subject().mutants();
+        if let Some(name) = &self.mutant {
+            mutants.retain(|mutant| mutant == name);
+            if mutants.is_empty() {
+                eprintln!("sim: this stack has no mutant {name}");
+                return false;
+            }
+        }
+        let first = self.from.unwrap_or(1);
+        let results = campaign::search_mutants(self.subject(), &mutants, first, limit, |result| {
+            let (mutant, tried) = (result.mutant, result.tried);
+            match &result.found {
+                Some((seed, checker)) => println!("{mutant:<16} seed {seed:<6} {checker}"),
+                None => println!("{mutant:<16} SURVIVED {tried} seeds"),
+            }
+        });
         let survived = results.iter().filter(|result| result.found.is_none()).count();
         println!("{} mutants, {survived} survived", results.len());
         survived == 0
