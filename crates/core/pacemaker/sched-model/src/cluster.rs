@@ -1,5 +1,6 @@
 //! The cluster model: the tables of nodes, resources and actions, and queries over them.
 
+mod removed_parts;
 mod resources;
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -149,7 +149,7 @@ impl Cluster {
         };
         let rsc = &self[connection];
         let (role, next_role, failed) = (rsc.role, rsc.next_role, rsc.is(RscFlags::FAILED));
-        let container = rsc.container;
+        let container = rsc.container.map(|it| self.current_container(it));
         let host = match (container, &rsc.running_on[..]) {
             (Some(_), [host]) => Some(*host),
             _ => None,

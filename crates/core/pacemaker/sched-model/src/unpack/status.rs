@@ -199,7 +199,8 @@ impl Cluster {
         let options = &self.options;
         let started = |role: Role| role == Role::Started;
         if let Some(container) = self.guest_container(node) {
-            let connection = self[node].connection;
+            let (connection, container) =
+                (self[node].connection, self.current_container(container));
             connection.is_some_and(|rsc| started(self[rsc].role)) && started(self[container].role)
         } else if self[node].is_remote() {
             self[node].connection.is_some_and(|rsc| {

@@ -109,6 +109,10 @@ impl ImplicitConstraints<'_> {
         if let Some(container) = self.cluster[rsc].container {
             self.relate_to_container(rsc, container, &allowed);
         }
+        // [SCHED-81] The stops in a container are sent to its address.
+        for container in self.cluster.users_of_removed_address(rsc) {
+            self.order_tasks(container, Task::Stop, rsc, Task::Stop, ORDERED);
+        }
         if self.cluster[rsc].is_remote_connection || self.cluster[rsc].is(RscFlags::FENCE_DEVICE) {
             self.avoid_remote_nodes(rsc);
         }
@@ -407,6 +411,20 @@ impl ImplicitConstraints<'_> {
         if let Some(remote) = replica.remote {
             self.add_for_resource(remote);
         }
+        for former in self.cluster.former_containers(container) {
+            self.order_former_container(replica, former);
+        }
+    }
+
+    /// [SCHED-81] A container of another runtime stops where the replica's own container would.
+    fn order_former_container(&mut self, replica: &Replica, former: RscIdx) {
+        if let Some(remote) = replica.remote {
+            self.order_tasks(remote, Task::Stop, former, Task::Stop, ORDERED);
+        }
+        if let Some(ip) = replica.ip {
+            self.order_tasks(former, Task::Stop, ip, Task::Stop, ORDERED);
+        }
+        self.order_tasks(former, Task::Stop, replica.container, Task::Start, ORDERED | BLOCKS);
     }
 }
 

@@ -153,9 +153,10 @@ impl Plan {
         if colocation.score < 0 {
             return cause(format!("it {must} not {with}, which rules out {nodes}"));
         }
+        let with_roles = self.bundled_resource(primary).unwrap_or(primary);
         let lack = if self.locations_after(primary).is_empty() {
             "which cannot run"
-        } else if needs_promoted && self.state(primary, false) != Role::Promoted {
+        } else if needs_promoted && self.state(with_roles, false) != Role::Promoted {
             "but no instance will be promoted"
         } else {
             let text = format!("it {must} {with}, which rules out {nodes}");

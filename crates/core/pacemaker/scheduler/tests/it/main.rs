@@ -1,6 +1,7 @@
 //! Tests of the scheduler's decisions on small clusters.
 
 mod blocked_stops;
+mod bundles;
 mod chains;
 mod claims;
 mod clones;
