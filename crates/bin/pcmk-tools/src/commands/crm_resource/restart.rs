@@ -92,14 +92,14 @@ enum SavedConfig {
 impl Restart<'_> {
     fn run(&mut self) -> Result<(), ReturnCode> {
         let active = self.active_ids(&self.session.cluster, self.host.as_deref());
-        let (bundled, instances) = (self.started_in_bundle(), count_active(&self.session.cluster));
+        let (started, instances) = (self.count_started(), count_active(&self.session.cluster));
         let saved = self.request_stop().inspect_err(|code| self.print_failure("set", *code))?;
         let stopped = self.wait_for_stops(&active, instances);
         // The configuration is restored even if the resource has not stopped.
         let restored = self.restore(saved);
         stopped?;
         restored.inspect_err(|code| self.print_failure("unset", *code))?;
-        self.wait_for_starts(&active, bundled)
+        self.wait_for_starts(&active, started)
     }
 
     fn print_failure(&mut self, verb: &str, code: ReturnCode) {
@@ -187,11 +187,11 @@ impl Restart<'_> {
     }
 
     /// Waits until the resources that were active before the restart are active on any node, and
-    /// a bundle has as many started primitives as before.
+    /// the stopped instances are back. `started_before` is the result of [`Self::count_started`].
     fn wait_for_starts(
         &mut self,
         active_before: &[String],
-        bundled_before: usize,
+        started_before: usize,
     ) -> Result<(), ReturnCode> {
         let active = self.active_ids(&self.session.cluster, self.host.as_deref());
         let remaining = difference(active_before, &active);
@@ -203,11 +203,14 @@ impl Restart<'_> {
             restart.reload("were started")?;
             let cluster = &restart.session.cluster;
             let remaining = difference(active_before, &restart.active_ids(cluster, None));
-            // A clone stays active on other nodes, so check that it is back on this one. Any of
-            // its instances will do.
-            let is_back = !restart.uses_ban
-                || is_active_on(cluster, cluster.uber_parent(restart.rsc), restart.host.as_deref());
-            let is_back = is_back && restart.started_in_bundle() >= bundled_before;
+            // A clone stays active on other nodes. Its instance returns to this node, or has moved
+            // to a spare one. A bundle is active as soon as its first container is.
+            let is_on_host = || {
+                let clone = cluster.uber_parent(restart.rsc);
+                !restart.uses_ban || is_active_on(cluster, clone, restart.host.as_deref())
+            };
+            let is_back = restart.count_started() >= started_before
+                || !cluster.is_bundled(restart.rsc) && is_on_host();
             Ok(if remaining.is_empty() && !is_back { vec![restart.id.clone()] } else { remaining })
         })
     }
@@ -280,19 +283,16 @@ impl Restart<'_> {
         ids
     }
 
-    /// The number of started primitives in the resource's bundle, or 0 if there is no bundle. The
-    /// bundle itself is active as soon as its first container is.
-    fn started_in_bundle(&self) -> usize {
+    /// The number of started primitives in the top-level resource of the restarted one.
+    fn count_started(&self) -> usize {
         let cluster = &self.session.cluster;
-        let bundle = cluster.outermost(self.rsc);
         let has_started = |rsc: &RscIdx| {
             let resource = &cluster[*rsc];
             resource.kind() == ResourceKind::Primitive
                 && !resource.running_on.is_empty()
                 && resource.pending_task != Some(Task::Start)
         };
-        let is_bundle = cluster[bundle].kind() == ResourceKind::Bundle;
-        let (mut stack, mut count) = (Vec::from_iter(is_bundle.then_some(bundle)), 0);
+        let (mut stack, mut count) = (vec![cluster.outermost(self.rsc)], 0);
         while let Some(rsc) = stack.pop() {
             count += usize::from(has_started(&rsc));
             stack.extend(&cluster[rsc].children);
