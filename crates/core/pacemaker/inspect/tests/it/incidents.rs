@@ -1,6 +1,8 @@
 //! Incidents from staged journals and logs. The simulator's stack `incidents` covers random faults.
 
-use event_journal::{Action, ActionResult, Event, Fencing, NodeServices, RingChange, RingMember};
+use event_journal::{
+    Action, ActionResult, Decision, Event, Fencing, NodeServices, RingChange, RingMember,
+};
 use inspect::failover::parse_log;
 use inspect::incidents::{self, Entry, Fact, Incident, Outcome, ServiceState};
 use pcmk_types::{ExecStatus, ocf};
@@ -364,4 +366,32 @@ fn a_change_explains_a_stop_that_follows_notifications() {
         journals.only_incident().cause.to_string().contains("rsc_location ban")
     };
     assert_eq!([is_blamed(false), is_blamed(true)], [true, false]);
+}
+
+/// The guest has the name of its connection, which is `web` here.
+#[test]
+fn the_fencing_of_a_guest_belongs_to_the_loss_of_its_host() {
+    let mut journals = Journals::with_web_on_n2();
+    journals.loses(105, "n1", "n2", true);
+    let fencing = vec![("web".into(), "guest is unclean".into())];
+    journals.add(105, "n1", Event::Decision(Decision { fencing, ..Decision::default() }));
+    journals.fences(105, "n2", true);
+    journals.action(107, "n1", "start", ocf::OK);
+    let summary = journals.only_incident().summary();
+    assert!(summary.starts_with("Cause: Node n2 is lost"), "{summary}");
+}
+
+#[test]
+fn a_manual_fencing_of_a_fenced_node_is_an_incident_of_its_own() {
+    let mut journals = Journals::with_web_on_n2();
+    journals.loses(105, "n1", "n2", true);
+    journals.fences(105, "n2", true);
+    journals.action(107, "n1", "start", ocf::OK);
+    let (target, client) = ("n2".to_owned(), "stonith_admin.1".to_owned());
+    let request = Event::FencingRequested { target: target.clone(), action: "off".into(), client };
+    journals.add(160, "n1", request);
+    let fencing = Fencing { target, is_ok: true, ..Fencing::default() };
+    journals.add(161, "n1", Event::FencingFinished(fencing));
+    let headlines = Vec::from_iter(journals.incidents().iter().map(|it| it.headline("It")));
+    assert!(headlines.len() == 2 && headlines[0].starts_with("It took 8.000 s"), "{headlines:?}");
 }

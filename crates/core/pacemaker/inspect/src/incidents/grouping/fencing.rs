@@ -9,10 +9,12 @@ use crate::incidents::entry::{Entry, is_controller};
 use crate::incidents::services::Healthy;
 
 impl Grouper {
-    /// The incident that the fencing of a node belongs to.
+    /// The incident that the fencing of a node belongs to. That of a remote or guest node belongs to
+    /// the incident that has interrupted its connection, such as the loss of its host.
     pub(super) fn fencing_of(&mut self, now: i64, node: &str, reason: &str) -> usize {
         let draft = (self.absent.get(node).copied())
             .or_else(|| self.drafts.find_open(|draft| draft.has_fault_on(node)))
+            .or_else(|| self.owner_of(node))
             .unwrap_or_else(|| {
                 self.add(now, Cause::Fencing { node: node.to_owned(), reason: reason.to_owned() })
             });
@@ -34,7 +36,10 @@ impl Grouper {
         client: &str,
     ) -> usize {
         let reason = format!("requested by {client} on {}", entry.node);
-        let draft = if is_controller(client) || self.absent.contains_key(target) {
+        let is_fenced =
+            |it: &usize| self.drafts[*it].fencing.get(target) == Some(&FencingState::Done);
+        let is_awaited = self.absent.get(target).is_some_and(|draft| !is_fenced(draft));
+        let draft = if is_controller(client) || is_awaited {
             self.fencing_of(entry.time_ms, target, &reason)
         } else {
             self.add(entry.time_ms, Cause::Fencing { node: target.to_owned(), reason })
