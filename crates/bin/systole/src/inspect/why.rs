@@ -137,7 +137,10 @@ impl WhyReport {
         };
         if is_scheduled && reads_past {
             self.add_past(change.time, Some(timeout))?;
-            if !self.transitions.iter().any(|decision| has_planned(decision, &change)) {
+            // The recovery of a failed start can be planned in the second of that start.
+            let is_current =
+                |it: &Decision| Some(it.time) == change.time || has_planned(it, &change);
+            if !self.transitions.iter().any(is_current) {
                 self.transitions.clear();
                 self.warnings.push(
                     "No node that answered has the scheduler input of the last change.".into(),

@@ -329,7 +329,9 @@ pub(crate) fn location_cause(cluster: &Cluster, location: &Location) -> Cause {
     let attribute = attributes.find(|name| !name.starts_with('#'));
     let remedy = |constraint: &str| {
         if constraint.starts_with("cli-ban-") || constraint.starts_with("cli-prefer-") {
-            let rsc = &cluster[location.rsc].def.id;
+            // The scheduler applies a constraint on a member of a clone to that clone.
+            let named = source.attr("rsc").or_else(|| source.parent()?.attr("rsc"));
+            let rsc = named.unwrap_or(&cluster[location.rsc].def.id);
             format!("To undo the move or ban, run `crm_resource --clear -r {rsc}`.")
         } else if attribute.is_some_and(|name| name.contains('%')) {
             "Check the rule's node attributes with `crm_mon -1 -A`, or change the rule.".to_owned()

@@ -80,8 +80,8 @@ fn failure(node: &NodeRow, is_unfencing: bool, history: &[HistoryEntry]) -> Opti
         blocks_recovery,
         message,
         next_step: format!(
-            "`stonith_admin --history {name}` lists the attempts. Repair the fence device and run \
-             {remedy}."
+            "`stonith_admin --history {name} --verbose` lists the attempts. Repair the fence \
+             device and run {remedy}."
         ),
     })
 }

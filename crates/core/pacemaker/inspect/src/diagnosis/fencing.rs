@@ -72,7 +72,7 @@ impl Answer {
                 self.answer += &format!(" An attempt to fence {node} is pending.");
                 self.next_step = format!(
                     "Wait for its result. An earlier attempt has failed; \
-                     `stonith_admin --history {node}` shows when and why."
+                     `stonith_admin --history {node} --verbose` shows when and why."
                 );
             }
             return;
@@ -105,8 +105,8 @@ impl Answer {
         {
             self.answer += &format!(" The last attempt to unfence {node} has failed.");
             self.next_step = format!(
-                "Repair the fence device (`stonith_admin --history {node}` shows the failure), \
-                 and run `stonith_admin --unfence {node}`."
+                "Repair the fence device (`stonith_admin --history {node} --verbose` shows the \
+                 failure), and run `stonith_admin --unfence {node}`."
             );
         }
     }

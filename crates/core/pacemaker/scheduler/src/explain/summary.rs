@@ -103,7 +103,7 @@ impl FenceReport {
             details,
             causes: self.causes.iter().take(1).map(|cause| Cause::clone(cause)).collect(),
             next_step: remedy.unwrap_or_else(|| {
-                format!("To see the result, run `stonith_admin --history {node}`.")
+                format!("To see the result, run `stonith_admin --history {node} --verbose`.")
             }),
         }
     }

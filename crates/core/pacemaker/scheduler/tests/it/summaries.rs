@@ -157,6 +157,19 @@ fn banned_from_its_node() {
     );
 }
 
+/// The scheduler applies such a ban to the clone, but `--clear` needs the name in the constraint.
+#[test]
+fn banned_as_the_primitive_of_a_clone() {
+    let small = TestCluster::of(1)
+        .resource(&format!("<clone id='webs'>{}</clone>", primitive("web", &[], "")))
+        .ran(0, "web", "start", 0)
+        .constraint(
+            "<rsc_location id='cli-ban-web-on-one' rsc='web' node='one' score='-INFINITY'/>",
+        );
+    let next_step = text(&small, "web:0").pop().unwrap();
+    assert_eq!(next_step, "To undo the move or ban, run `crm_resource --clear -r web`.");
+}
+
 #[test]
 fn moved_by_the_administrator() {
     let wish = r#"<rsc_location id="cli-prefer-web" rsc="web" node="two" score="INFINITY"/>"#;
@@ -344,7 +357,7 @@ fn a_lost_node_is_fenced_before_its_resource_moves() {
         [
             "Node one will be fenced (reboot): peer is no longer part of the cluster.",
             "It may still be running web",
-            "To see the result, run `stonith_admin --history one`.",
+            "To see the result, run `stonith_admin --history one --verbose`.",
         ]
     );
     assert_eq!(
