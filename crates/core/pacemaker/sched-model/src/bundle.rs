@@ -3,6 +3,7 @@
 //! primitive.
 
 mod builder;
+pub mod part_ids;
 
 use std::sync::Arc;
 
@@ -30,6 +31,8 @@ pub enum ContainerAgent {
 }
 
 impl ContainerAgent {
+    pub(crate) const ALL: [Self; 3] = [Self::Docker, Self::Rkt, Self::Podman];
+
     /// The name of the `ocf:heartbeat` agent that runs the containers.
     pub fn name(self) -> &'static str {
         match self {

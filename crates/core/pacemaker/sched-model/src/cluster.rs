@@ -210,7 +210,7 @@ impl Cluster {
         // The history can show a container as active on its own guest node.
         let (mut worklist, mut seen) = (vec![node], BTreeSet::new());
         while let Some(target) = worklist.pop() {
-            if let Some(container) = self.guest_container(target) {
+            if let Some(container) = self.current_guest_container(target) {
                 let hosts = self[container].running_on.iter().copied();
                 worklist.extend(hosts.filter(|host| !self[*host].online && seen.insert(*host)));
             } else if !self.can_fence_with_device(target) {
@@ -249,8 +249,10 @@ impl Cluster {
         let container = self.guest_container(node);
         let host = match container {
             Some(container) if target.is_some_and(|t| t.eq_ignore_ascii_case("host")) => {
-                let container = &self[container];
-                if assigned { container.assigned_node()? } else { *container.running_on.first()? }
+                match assigned {
+                    true => self[container].assigned_node()?,
+                    false => *self[self.current_container(container)].running_on.first()?,
+                }
             }
             _ => node,
         };

@@ -44,6 +44,11 @@ pub(super) fn restart(
         output.error(&format!("{name} is not running {location} and so cannot be restarted"));
         return Err(ENXIO.into());
     };
+    if let Some(node) = session.node.filter(|node| cluster.is_bundle_node(*node)) {
+        let name = &cluster[node].name;
+        output.error(&format!("{name} is a bundle node. To restart its replica, name its host."));
+        return Err(ENXIO.into());
+    }
     if !cluster[rsc].is(RscFlags::MANAGED) {
         output.error("Unmanaged resources cannot be restarted.");
         return Err(EAGAIN.into());

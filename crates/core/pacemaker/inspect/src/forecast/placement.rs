@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use cib_status::History;
 use pcmk_types::key::clone_strip;
 use pcmk_types::{Task, ocf};
+use sched_model::bundle::part_ids::{bundle_of_part, split_container_id};
 use sched_model::{Cluster, Role, RscFlags, RscIdx};
 
 use super::{Change, ChangeKind, Impact};
@@ -242,6 +243,9 @@ impl Placement {
         let resource = &cluster[rsc];
         self.resources.entry(resource.display_id().to_owned()).or_insert_with(|| {
             let parent = resource.parent.map(|parent| &cluster[parent]);
+            let bundle =
+                resource.is(RscFlags::REMOVED).then(|| cluster.former_bundle(&resource.id));
+            let former_bundle = bundle.flatten().map(|bundle| &*cluster[bundle].id);
             let service = match parent.and_then(|it| Some((&*it.id, it.as_bundle()?))) {
                 Some((id, bundle)) => {
                     bundle.replicas.iter().any(|it| it.container == rsc).then_some(id)
@@ -249,7 +253,11 @@ impl Placement {
                 None if resource.is(RscFlags::FENCE_DEVICE) || resource.is_remote_connection => {
                     None
                 }
-                None => Some(resource.display_id()),
+                None => match former_bundle {
+                    Some(bundle) if split_container_id(&resource.id).is_some() => Some(bundle),
+                    Some(_) if bundle_of_part(&resource.id).is_some() => None,
+                    _ => Some(resource.display_id()),
+                },
             };
             Tracked { service: service.map(str::to_owned), ..Tracked::default() }
         })

@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use event_journal::{Action, ActionResult, Event, NodeServices};
 use pcmk_types::key::clone_strip;
 use pcmk_types::{Task, ocf};
+use sched_model::bundle::part_ids::{bundle_of_part, split_container_id};
 use serde::{Deserialize, Serialize};
 
 use super::coverage::Coverage;
@@ -99,6 +100,8 @@ struct Outage {
     end: Option<(i64, String)>,
     /// A live migration, whose stop on the source was recorded before the copy of its result.
     is_migration: bool,
+    /// The service is a part of a bundle that had a running container on another node.
+    has_other_replica: bool,
 }
 
 #[derive(Default)]
@@ -319,8 +322,31 @@ impl Services {
         }
     }
 
-    pub(super) fn is_migration(&self, outage: usize) -> bool {
-        self.outages[outage].is_migration
+    /// Whether an outage has interrupted no service. A bundle is down only while none of its replicas
+    /// runs, and an edit can replace its containers and addresses with ones of other names.
+    pub(super) fn is_harmless(&self, outage: usize) -> bool {
+        let Outage { service, end, is_migration, has_other_replica, .. } = &self.outages[outage];
+        let is_replaced = end.is_none() && self.replica_hosts(&service.0).next().is_some();
+        *is_migration || *has_other_replica || is_replaced
+    }
+
+    /// If a resource is a part of a bundle, the nodes on which a container of that bundle runs.
+    fn replica_hosts<'a>(&'a self, id: &'a str) -> impl Iterator<Item = &'a str> {
+        let containers = bundle_of_part(id).into_iter().flat_map(|bundle| {
+            let all = self.services.range((bundle.to_owned(), false)..);
+            let related = all.take_while(move |((id, _), _)| id.starts_with(bundle));
+            related
+                .filter(move |((id, _), _)| split_container_id(id).is_some_and(|it| it.0 == bundle))
+        });
+        let holders = containers.flat_map(|(_, service)| &service.holders);
+        holders
+            .filter(|(_, it)| matches!(it, Presence::Serving { .. }))
+            .map(|((node, _), _)| &**node)
+    }
+
+    /// Whether a record shows when the service of an outage last worked.
+    pub(super) fn has_certain_beginning(&self, outage: usize) -> bool {
+        self.outages[outage].began.is_certain
     }
 
     pub(super) fn has_ended(&self, outage: usize) -> bool {
@@ -476,6 +502,7 @@ impl Services {
             return;
         }
         service.outage = end.is_none().then_some(self.outages.len());
+        let has_other_replica = self.replica_hosts(&id.0).any(|host| host != node);
         self.outages.push(Outage {
             service: id.clone(),
             from: node.to_owned(),
@@ -485,6 +512,7 @@ impl Services {
             is_confirmed: false,
             end,
             is_migration: false,
+            has_other_replica,
         });
     }
 }

@@ -24,8 +24,12 @@ impl Journals {
 
     /// An action on `web` that takes one second.
     fn action(&mut self, time_s: i64, node: &str, task: &str, exit: i32) {
+        self.action_on("web", time_s, node, task, exit);
+    }
+
+    fn action_on(&mut self, resource: &str, time_s: i64, node: &str, task: &str, exit: i32) {
         let action = Action {
-            resource: "web".into(),
+            resource: resource.into(),
             task: task.into(),
             node: node.into(),
             key: time_s.try_into().unwrap(),
@@ -394,4 +398,32 @@ fn a_manual_fencing_of_a_fenced_node_is_an_incident_of_its_own() {
     journals.add(161, "n1", Event::FencingFinished(fencing));
     let headlines = Vec::from_iter(journals.incidents().iter().map(|it| it.headline("It")));
     assert!(headlines.len() == 2 && headlines[0].starts_with("It took 8.000 s"), "{headlines:?}");
+}
+
+#[test]
+fn a_bundle_is_down_only_without_any_replica() {
+    for (other_host, down) in [("n1", 0), ("n2", 3)] {
+        let mut journals = Journals::default();
+        journals.action_on("db-podman-0", 0, "n2", "start", ocf::OK);
+        journals.action_on("db-0", 2, "n2", "start", ocf::OK);
+        journals.action_on("db-podman-1", 0, other_host, "start", ocf::OK);
+        journals.loses(105, "n1", "n2", true);
+        journals.fences(105, "n2", true);
+        assert_eq!(journals.only_incident().services.len(), down, "{other_host}");
+    }
+}
+
+/// A monitor that times out shows no earlier sign of health, for a connection or for its node.
+#[test]
+fn a_service_on_a_frozen_guest_has_no_upper_bound() {
+    let mut journals = Journals::default();
+    journals.action_on("guest", 0, "n1", "start", ocf::OK);
+    journals.action(2, "guest", "start", ocf::OK);
+    let (resource, task, node) = ("guest".into(), "monitor".into(), "n1".into());
+    let monitor = Action { resource, task, node, interval_ms: 30_000, ..Action::default() };
+    let result = ActionResult::new(ExecStatus::Timeout, ocf::UNKNOWN_ERROR, ocf::OK);
+    journals.add(100, "n1", Event::ActionFinished(monitor, result));
+    journals.add(101, "n1", Event::NodeState { node: "guest".into(), id: None, is_member: false });
+    let bounds = Vec::from_iter(journals.only_incident().services.iter().map(|it| it.max_ms));
+    assert_eq!(bounds, [None, None]);
 }

@@ -1,24 +1,26 @@
-//! [SCHED-81] Relates the containers and addresses that an edit has removed from a bundle to the
+//! [SCHED-81] Relates the parts that an edit has removed from a bundle to the
 //! rest of that bundle. They are orphans, so only their IDs show where they belonged.
+
+use pcmk_types::key::clone_zero;
 
 use super::Cluster;
 use crate::bundle::ContainerAgent;
+use crate::bundle::part_ids::{bundle_of_part, split_container_id};
+use crate::definition::ResourceKind;
 use crate::flags::RscFlags;
-use crate::ids::RscIdx;
-
-const AGENTS: [ContainerAgent; 3] =
-    [ContainerAgent::Docker, ContainerAgent::Rkt, ContainerAgent::Podman];
+use crate::ids::{NodeIdx, RscIdx};
 
 impl Cluster {
     /// The active containers that a replica had with another runtime, such as `web-docker-0` for
     /// `web-podman-0`.
     pub fn former_containers(&self, container: RscIdx) -> Vec<RscIdx> {
-        let applies = self.verdict.is_planned && self[container].is(RscFlags::REPLICA_CONTAINER);
+        let applies = self[container].is(RscFlags::REPLICA_CONTAINER);
         let Some((bundle, number)) = split_container_id(&self[container].id).filter(|_| applies)
         else {
             return Vec::new();
         };
-        let all = AGENTS.map(|agent| self.find(&format!("{bundle}-{}-{number}", agent.name())));
+        let all = ContainerAgent::ALL
+            .map(|agent| self.find(&format!("{bundle}-{}-{number}", agent.name())));
         all.into_iter().flatten().filter(|rsc| self.is_active_orphan(*rsc)).collect()
     }
 
@@ -28,6 +30,19 @@ impl Cluster {
             true => self.former_containers(container).first().copied().unwrap_or(container),
             false => container,
         }
+    }
+
+    /// Like [`Self::guest_container`], for questions about where the guest runs now.
+    pub fn current_guest_container(&self, node: NodeIdx) -> Option<RscIdx> {
+        self.guest_container(node).map(|container| self.current_container(container))
+    }
+
+    /// The configured bundle from which an edit has removed the orphan `id`. That may be a replica's
+    /// container, address, connection or primitive.
+    pub fn former_bundle(&self, id: &str) -> Option<RscIdx> {
+        let is_bundle = |rsc: &RscIdx| self[*rsc].kind() == ResourceKind::Bundle;
+        let by_name = bundle_of_part(id).and_then(|bundle| self.find(bundle)).filter(is_bundle);
+        by_name.or_else(|| Some(self.outermost(self.find(&clone_zero(id))?)).filter(is_bundle))
     }
 
     /// If `rsc` is a removed address of a bundle, the containers of that bundle on the same node.
@@ -45,11 +60,4 @@ impl Cluster {
     fn is_active_orphan(&self, rsc: RscIdx) -> bool {
         self[rsc].is(RscFlags::REMOVED) && !self[rsc].running_on.is_empty()
     }
-}
-
-/// Splits `web-podman-0` into `web` and `0`.
-fn split_container_id(id: &str) -> Option<(&str, &str)> {
-    let (rest, number) = id.rsplit_once('-')?;
-    let (bundle, agent) = rest.rsplit_once('-')?;
-    AGENTS.iter().any(|it| it.name() == agent).then_some((bundle, number))
 }

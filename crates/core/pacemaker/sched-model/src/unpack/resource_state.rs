@@ -85,7 +85,10 @@ impl Cluster {
     /// Finds the resource for a history ID on a node. For an anonymous clone, this chooses an
     /// instance.
     pub(super) fn find_for_history(&mut self, node: NodeIdx, name: &str) -> Option<RscIdx> {
-        let mut rsc = self.find(name).or_else(|| self.add_surplus_instance(name));
+        // [SCHED-81] The primitive of a removed replica is an orphan with the same name.
+        let own = self.guest_container(node).and_then(|it| self.primitive_in_container(it));
+        let own = own.filter(|rsc| &*self[*rsc].def.id == name && !self[*rsc].is(RscFlags::UNIQUE));
+        let mut rsc = own.or_else(|| self.find(name)).or_else(|| self.add_surplus_instance(name));
         let parent = match rsc {
             Some(found) if self[found].kind() > ResourceKind::Primitive => return None,
             Some(found) => Some(self.uber_parent(found)),
@@ -200,6 +203,7 @@ impl Cluster {
 
     /// Creates an orphan: a resource that has history but is not configured.
     pub(super) fn add_orphan(&mut self, name: &str, history: &RscHistory) -> Option<RscIdx> {
+        let bundle = self.former_bundle(name).filter(|_| self.verdict.is_planned);
         let definition = Arc::new(ResourceDefinition::from_history(name, history));
         let rsc = self.unpack_resource(&definition, None, None).ok()?;
         if definition.is_remote_connection() {
@@ -218,7 +222,8 @@ impl Cluster {
             Cause::new("removed", "it is not in the configuration")
                 .with_orphan_origin(cluster, name)
         });
-        if self.options.stop_removed {
+        // [SCHED-81] The removed parts of an unmanaged bundle keep running.
+        if self.options.stop_removed && bundle.is_none_or(|it| self[it].is(RscFlags::MANAGED)) {
             self.add_score_everywhere(rsc, -INFINITY);
         } else {
             self[rsc].flags.remove(RscFlags::MANAGED);
@@ -510,7 +515,7 @@ impl Cluster {
         }
         let priority = resource.priority + i32::from(resource.role == Role::Promoted);
         self[node].priority = self[node].priority.saturating_add(priority);
-        if let Some(container) = self.guest_container(node) {
+        if let Some(container) = self.current_guest_container(node) {
             for host in self[container].running_on.clone() {
                 self[host].priority = self[host].priority.saturating_add(priority);
             }

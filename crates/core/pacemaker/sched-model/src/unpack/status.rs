@@ -198,9 +198,8 @@ impl Cluster {
     fn is_ready_to_unpack(&self, node: NodeIdx) -> bool {
         let options = &self.options;
         let started = |role: Role| role == Role::Started;
-        if let Some(container) = self.guest_container(node) {
-            let (connection, container) =
-                (self[node].connection, self.current_container(container));
+        if let Some(container) = self.current_guest_container(node) {
+            let connection = self[node].connection;
             connection.is_some_and(|rsc| started(self[rsc].role)) && started(self[container].role)
         } else if self[node].is_remote() {
             self[node].connection.is_some_and(|rsc| {

@@ -161,7 +161,7 @@ impl FencingScheduler<'_> {
     /// fencing is only a pseudo-action.
     fn fence_guest(&mut self, node: NodeIdx) {
         let container = self.cluster.guest_container(node);
-        let current = container.map(|rsc| self.cluster.current_container(rsc));
+        let current = self.cluster.current_guest_container(node);
         let stop = current.and_then(|rsc| self.cluster.latest_action(rsc, &Task::Stop, None));
         let restarts = container
             .is_some_and(|rsc| self.cluster.latest_action(rsc, &Task::Start, None).is_some());

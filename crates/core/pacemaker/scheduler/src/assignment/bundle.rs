@@ -82,7 +82,7 @@ impl Assigner<'_> {
     }
 
     /// The host of a bundle node, or the node itself if it is not a bundle node.
-    fn host_of(&self, node: NodeIdx) -> Option<NodeIdx> {
+    pub(super) fn host_of(&self, node: NodeIdx) -> Option<NodeIdx> {
         match self.cluster.guest_container(node).filter(|_| self.cluster.is_bundle_node(node)) {
             Some(container) => self.cluster.location(container, LocationKind::Assigned),
             None => Some(node),
@@ -118,7 +118,14 @@ impl Assigner<'_> {
         }
         let colocation = self.colocations[index].clone();
         let mandatory = colocation.score >= INFINITY;
-        if self.cluster[colocation.dependent].kind() > ResourceKind::Group {
+        let needs_promoted = colocation.primary_role >= Role::Promoted;
+        // [SCHED-82] Pairing would accept any replica, whatever its role.
+        let follows_promotion = self.cluster.verdict.is_planned
+            && mandatory
+            && needs_promoted
+            && colocation.dependent_role != Role::Promoted
+            && self.cluster[dependent].is(RscFlags::UNASSIGNED);
+        if self.cluster[colocation.dependent].kind() > ResourceKind::Group && !follows_promotion {
             if let Some(container) = self.compatible_container(dependent, bundle) {
                 return self.apply_colocation(dependent, container, index);
             }
@@ -135,7 +142,6 @@ impl Assigner<'_> {
                 add_scores(delta, self.colocate_with_primary(dependent, replica.container, index))
             });
         }
-        let needs_promoted = colocation.primary_role >= Role::Promoted;
         let hosts: Vec<(NodeIdx, i32)> = replicas
             .iter()
             .filter(|replica| !self.cluster.any_has(replica.container, RscFlags::BLOCKED))

@@ -200,7 +200,7 @@ impl GraphBuilder<'_> {
         };
         let host = match task {
             Task::Stop | Task::Stopped | Task::Demote | Task::Demoted => {
-                self.cluster.current_node(container)
+                self.cluster.current_node(self.cluster.current_container(container))
             }
             Task::Start | Task::Running | Task::Monitor | Task::Promote | Task::Promoted => {
                 self.cluster[container].assigned_node()

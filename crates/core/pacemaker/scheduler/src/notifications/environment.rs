@@ -173,7 +173,7 @@ fn entry_names(cluster: &Cluster, entries: &InstanceList, with_nodes: bool) -> (
 /// Joins the names of nodes. With `hosts`, a guest is replaced by its host.
 fn node_names(cluster: &Cluster, nodes: &[NodeIdx], hosts: bool) -> String {
     let name = |node: &NodeIdx| {
-        let host = cluster.guest_container(*node).filter(|_| hosts).and_then(|container| {
+        let host = cluster.current_guest_container(*node).filter(|_| hosts).and_then(|container| {
             cluster[container].running_on.first().and_then(|_| cluster.current_node(container))
         });
         &*cluster[host.unwrap_or(*node)].name

@@ -32,7 +32,7 @@ pub(super) fn group(entries: &[Entry], now_ms: i64, is_partial: bool) -> (Vec<Dr
     grouper.close_if_quiet(now_ms);
     let (mut drafts, services) = (grouper.drafts.into_vec(), grouper.services);
     for draft in &mut drafts {
-        draft.outages.retain(|outage, _| !services.is_migration(*outage));
+        draft.outages.retain(|outage, _| !services.is_harmless(*outage));
     }
     (drafts, services)
 }

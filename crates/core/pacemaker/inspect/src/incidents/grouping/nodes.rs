@@ -156,7 +156,9 @@ impl Grouper {
             .or_else(|| self.drafts.explain_stop(now, node))
             .unwrap_or_else(|| self.add(now, Cause::NodeLost { nodes: vec![node.to_owned()] }));
         self.absent.insert(node.to_owned(), draft);
-        let is_certain = matches!(self.drafts[draft].cause, Cause::ActionFailed { .. });
+        let mut outages = self.drafts[draft].outages.keys();
+        let is_certain = matches!(self.drafts[draft].cause, Cause::ActionFailed { .. })
+            && outages.all(|outage| self.services.has_certain_beginning(*outage));
         let healthy = Healthy { time_ms: self.drafts[draft].began_ms, is_certain };
         self.services.on_node_lost(now, node, healthy);
         self.assign_outages(draft);
