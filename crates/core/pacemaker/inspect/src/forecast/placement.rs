@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use cib_status::History;
 use pcmk_types::key::clone_strip;
 use pcmk_types::{Task, ocf};
-use sched_model::bundle::part_ids::{bundle_of_part, split_container_id};
+use sched_model::bundle::part_ids::{bundle_of_address, split_container_id};
 use sched_model::{Cluster, Role, RscFlags, RscIdx};
 
 use super::{Change, ChangeKind, Impact};
@@ -255,7 +255,7 @@ impl Placement {
                 }
                 None => match former_bundle {
                     Some(bundle) if split_container_id(&resource.id).is_some() => Some(bundle),
-                    Some(_) if bundle_of_part(&resource.id).is_some() => None,
+                    Some(_) if bundle_of_address(&resource.id).is_some() => None,
                     _ => Some(resource.display_id()),
                 },
             };

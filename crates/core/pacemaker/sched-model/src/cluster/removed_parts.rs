@@ -5,7 +5,7 @@ use pcmk_types::key::clone_zero;
 
 use super::Cluster;
 use crate::bundle::ContainerAgent;
-use crate::bundle::part_ids::{bundle_of_part, split_container_id};
+use crate::bundle::part_ids::{bundle_of_address, bundle_of_part, split_container_id};
 use crate::definition::ResourceKind;
 use crate::flags::RscFlags;
 use crate::ids::{NodeIdx, RscIdx};
@@ -48,7 +48,7 @@ impl Cluster {
     /// If `rsc` is a removed address of a bundle, the containers of that bundle on the same node.
     pub fn users_of_removed_address(&self, rsc: RscIdx) -> Vec<RscIdx> {
         let applies = self.verdict.is_planned && self.is_active_orphan(rsc);
-        let Some((bundle, _)) = self[rsc].id.rsplit_once("-ip-").filter(|_| applies) else {
+        let Some(bundle) = bundle_of_address(&self[rsc].id).filter(|_| applies) else {
             return Vec::new();
         };
         let active = self[rsc].running_on.iter().flat_map(|node| &self[*node].running);

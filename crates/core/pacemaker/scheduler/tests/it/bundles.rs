@@ -125,6 +125,17 @@ fn a_clone_runs_only_with_the_promoted_replica() {
 
 /// [SCHED-82]
 #[test]
+fn a_promotable_bundle_runs_with_the_promoted_replica() {
+    let other = bundle("podman", 2, 11).replace("'db'", "'app'").replace("\"p", "\"q");
+    let colocation = "<rsc_colocation id='c' rsc='app' with-rsc='db' with-rsc-role='Promoted' score='INFINITY'/>";
+    let actions = resized(2).resource(&other).constraint(colocation).status(PLANNED).actions();
+    let starts = actions.iter().filter(|it| it.starts_with("app-podman") || it.starts_with("q:"));
+    let starts = Vec::from_iter(starts.filter(|it| it.contains("_start_0")));
+    assert_eq!(starts, ["app-podman-0_start_0 two", "q:0_start_0 app-0"]);
+}
+
+/// [SCHED-82]
+#[test]
 fn a_ban_of_the_promoted_role_applies_to_the_host() {
     let ban = "<rsc_location id='l' rsc='db' role='Promoted' node='two' score='-INFINITY'/>";
     let moves = |status| {
