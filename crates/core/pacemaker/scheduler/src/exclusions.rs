@@ -23,9 +23,9 @@ pub(crate) type BlockedAssignment = (RscIdx, NodeIdx, Prerequisite);
 pub(crate) struct Exclusions {
     /// For the ID of a primitive's definition and a node, the prerequisite that is missing there.
     pub(crate) blocked: BTreeMap<(Arc<str>, NodeIdx), Prerequisite>,
-    /// The top-level resources that may have kept their own prerequisites from running. They are
-    /// assigned last, and their preferences do not count for their primaries.
-    pub(crate) deferred: BTreeSet<RscIdx>,
+    /// The top-level resources that may have kept their own prerequisites from running, each with
+    /// that prerequisite. They are assigned last.
+    pub(crate) deferred: BTreeMap<RscIdx, RscIdx>,
     /// The primitives whose interrupted migration cannot continue.
     pub(crate) unmigratable: BTreeSet<RscIdx>,
     /// The nodes to which primitives are pinned, because the next transition would change any other
@@ -36,6 +36,25 @@ pub(crate) struct Exclusions {
     /// The starts and promotions that an earlier graph left out, by key and node, each with the
     /// reason.
     pub(crate) unreachable: BTreeMap<(Arc<str>, Option<NodeIdx>), Option<String>>,
+}
+
+impl Exclusions {
+    /// The top-level resources whose preferences do not count for their primaries: those that are
+    /// deferred or banned from all nodes. Such a ban would lower the primary's scores unevenly.
+    pub(crate) fn without_influence(&self, cluster: &Cluster) -> BTreeSet<RscIdx> {
+        let is_banned = |rsc: &RscIdx| {
+            let id = &cluster[first_primitive(cluster, *rsc)].def.id;
+            let mut nodes = cluster.node_order.iter();
+            nodes.all(|node| self.blocked.contains_key(&(Arc::clone(id), *node)))
+        };
+        let candidates = if self.blocked.is_empty() { &[] } else { &cluster.top_level[..] };
+        candidates.iter().copied().filter(is_banned).chain(self.deferred.keys().copied()).collect()
+    }
+}
+
+/// The primitive under whose ID a blocked resource is banned.
+pub(crate) fn first_primitive(cluster: &Cluster, rsc: RscIdx) -> RscIdx {
+    cluster[rsc].children.first().map_or(rsc, |child| first_primitive(cluster, *child))
 }
 
 /// The placement of each primitive. The instances of an anonymous clone share one entry.

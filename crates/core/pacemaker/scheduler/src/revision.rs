@@ -3,7 +3,7 @@
 //! Assignment comes before ordering, so it assigns resources that an ordering then blocks. Such a
 //! resource would take capacity, and attract or repel its dependents, without ever running.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use pcmk_types::Task;
@@ -18,7 +18,7 @@ use sched_model::{
 use crate::assignment::interleave::{is_partner, missing_partner};
 use crate::common::graph_filter::belongs_in_graph;
 use crate::common::resources::primitives;
-use crate::exclusions::{BlockedAssignment, Exclusions, Layout, Prerequisite};
+use crate::exclusions::{BlockedAssignment, Exclusions, Layout, Prerequisite, first_primitive};
 use crate::phases;
 use crate::plan::Plan;
 use crate::score_log::ScoreLogOptions;
@@ -86,8 +86,8 @@ impl Plan {
     /// ban or defer blocked resources, with which no other resource must be colocated.
     fn is_valid_despite(&self, exclusions: &Exclusions) -> bool {
         let blocked = exclusions.blocked.keys().filter_map(|(id, _)| self.first_instances.get(id));
-        let blocked: BTreeSet<_> = blocked.map(|rsc| self.uber_parent(*rsc)).collect();
-        let blocked = &blocked | &exclusions.deferred;
+        let blocked = blocked.map(|rsc| self.uber_parent(*rsc));
+        let blocked: BTreeSet<_> = blocked.chain(exclusions.deferred.keys().copied()).collect();
         let is_blocked = |rsc| blocked.contains(&self.uber_parent(rsc));
         let mut mandatory = self.constraints.colocations.iter().filter(|it| it.score >= INFINITY);
         exclusions.unmigratable.is_empty()
@@ -100,7 +100,7 @@ impl Plan {
     /// affected top-level resources are added to `exclusions.deferred`, so each is readmitted at
     /// most once.
     fn readmit(&self, exclusions: &mut Exclusions) {
-        let mut readmitted = BTreeSet::new();
+        let mut readmitted = BTreeMap::new();
         exclusions.blocked.retain(|(id, node), (first, role)| {
             let top =
                 self.first_instances.get(id).map(|rsc| self.uber_parent(*rsc)).filter(|top| {
@@ -109,11 +109,11 @@ impl Plan {
                         self.location(*instance, LocationKind::Assigned) == Some(*node)
                             && self.will_have_role(*instance, *role)
                     };
-                    !exclusions.deferred.contains(top)
+                    !exclusions.deferred.contains_key(top)
                         && self.will_have_role(*first, *role)
                         && (!is_paired || self[*first].children.iter().any(serves))
                 });
-            readmitted.extend(top);
+            readmitted.extend(top.map(|top| (top, *first)));
             top.is_none()
         });
         exclusions.deferred.extend(readmitted);
@@ -167,9 +167,9 @@ impl Plan {
         for (rsc, node, first) in blocked {
             let is_per_node = is_true(self[self.uber_parent(rsc)].meta("interleave"));
             let nodes = if is_per_node { std::slice::from_ref(&node) } else { &self.node_order };
-            let id = self.first_primitive(rsc).map(|it| &self[it].def.id);
-            for (id, node) in id.into_iter().flat_map(|id| nodes.iter().map(move |it| (id, *it))) {
-                exclusions.blocked.entry((Arc::clone(id), node)).or_insert(first);
+            let id = &self[first_primitive(self, rsc)].def.id;
+            for node in nodes {
+                exclusions.blocked.entry((Arc::clone(id), *node)).or_insert(first);
             }
         }
     }
@@ -212,7 +212,8 @@ impl Plan {
         let clones = self.top_level.iter().filter(|rsc| self[**rsc].as_clone().is_some());
         let instances = clones.flat_map(|it| self[*it].children.iter().map(|child| (*it, *child)));
         let blocked = instances.filter_map(|(clone, instance)| {
-            let rsc = self.first_primitive(instance).filter(|rsc| self.ends_up_stopped(*rsc))?;
+            let rsc =
+                Some(first_primitive(self, instance)).filter(|rsc| self.ends_up_stopped(*rsc))?;
             let node = self[rsc].assigned_node()?;
             Some((
                 rsc,
@@ -292,10 +293,6 @@ impl Plan {
             && self[rsc].is(RscFlags::MANAGED)
             && (self[rsc].running_on.is_empty()
                 || stop.is_some_and(|it| belongs_in_graph(self, it)))
-    }
-
-    fn first_primitive(&self, rsc: RscIdx) -> Option<RscIdx> {
-        std::iter::successors(Some(rsc), |it| self[*it].children.first().copied()).last()
     }
 
     /// The key and node of each action in the graph that has a node.

@@ -112,13 +112,13 @@ impl Assigner<'_> {
         {
             return false;
         }
-        let is_deferred = || {
+        let is_excluded = || {
             let dependent = self.cluster.uber_parent(colocation.dependent);
-            self.deferred.contains(&dependent)
+            self.without_influence.contains(&dependent)
                 && dependent != self.cluster.uber_parent(colocation.primary)
         };
         (colocation.influence || rsc.running_on.is_empty())
-            && (self.deferred.is_empty() || !is_deferred())
+            && (self.without_influence.is_empty() || !is_excluded())
     }
 
     /// [`attr_for`], with guests on their assigned hosts.

@@ -7,6 +7,7 @@ mod bundle;
 mod chain;
 mod clone;
 pub(crate) mod colocation;
+mod deferral;
 mod group;
 mod group_tail;
 mod influence;
@@ -36,7 +37,7 @@ use crate::constraints::{
     ColocationIdx, ColocationLists, Colocations, Constraints, Locations, Orderings,
     TicketConstraints,
 };
-use crate::exclusions::{Exclusions, Layout};
+use crate::exclusions::Exclusions;
 use crate::score_log::ScoreLog;
 
 /// Assigns every resource to a node, or to none, and chooses the instances to promote.
@@ -49,8 +50,7 @@ pub(crate) fn assign_resources(
     exclusions: &Exclusions,
     score_log: &mut ScoreLog,
 ) {
-    let mut assigner = Assigner::new(cluster, constraints, &exclusions.deferred, score_log);
-    assigner.pins = Some(&exclusions.pins);
+    let mut assigner = Assigner::new(cluster, constraints, exclusions, score_log);
     assigner.assign_all();
     debug_assert!(assigner.group_tail.is_none(), "every group's assignment has completed");
     debug_assert!(
@@ -66,11 +66,9 @@ struct Assigner<'a> {
     locations: &'a Locations,
     orderings: &'a Orderings,
     tickets: &'a TicketConstraints,
-    /// The top-level resources that are assigned last, and whose preferences do not count for their
-    /// primaries (SCHED-39).
-    deferred: &'a BTreeSet<RscIdx>,
-    /// The placement whose promotions are preferred (SCHED-52).
-    pins: Option<&'a Layout>,
+    exclusions: &'a Exclusions,
+    /// The top-level resources whose preferences do not count for their primaries (SCHED-39).
+    without_influence: BTreeSet<RscIdx>,
     walks: WalkBudget,
     /// Set while the later members of a simple group are being assigned.
     group_tail: Option<GroupTail>,
@@ -81,19 +79,19 @@ impl<'a> Assigner<'a> {
     fn new(
         cluster: &'a mut Cluster,
         constraints: &'a mut Constraints,
-        deferred: &'a BTreeSet<RscIdx>,
+        exclusions: &'a Exclusions,
         score_log: &'a mut ScoreLog,
     ) -> Self {
         let Constraints { locations, colocations, orderings, tickets } = constraints;
         Self {
+            without_influence: exclusions.without_influence(cluster),
             cluster,
             colocations,
             score_log,
             locations,
             orderings,
             tickets,
-            deferred,
-            pins: None,
+            exclusions,
             walks: WalkBudget::default(),
             group_tail: None,
             chains: ChainSums::default(),
@@ -115,9 +113,7 @@ impl<'a> Assigner<'a> {
                 }
             }
         }
-        let mut in_order = self.cluster.top_level.clone();
-        in_order.sort_by_key(|rsc| self.deferred.contains(rsc));
-        for rsc in in_order {
+        for rsc in self.assignment_order() {
             if !self.cluster[rsc].is_remote_connection {
                 self.assign(rsc, None, true);
             }

@@ -98,10 +98,9 @@ impl Assigner<'_> {
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeSet;
-
     use super::*;
     use crate::constraints::unpack::unpack_constraints;
+    use crate::exclusions::Exclusions;
     use crate::score_log::{ScoreLog, ScoreLogOptions};
 
     #[test]
@@ -129,8 +128,9 @@ mod tests {
             let mut cluster =
                 sched_model::Cluster::unpack(&document, 1_700_000_000, false).unwrap();
             let mut constraints = unpack_constraints(&mut cluster);
-            let (deferred, mut log) = (BTreeSet::new(), ScoreLog::new(ScoreLogOptions::default()));
-            let mut assigner = Assigner::new(&mut cluster, &mut constraints, &deferred, &mut log);
+            let exclusions = Exclusions::default();
+            let mut log = ScoreLog::new(ScoreLogOptions::default());
+            let mut assigner = Assigner::new(&mut cluster, &mut constraints, &exclusions, &mut log);
             assigner.assign_all();
             assert_eq!((assigner.chains.steps, assigner.walks.current), (LINKS, 0));
             assert!(cluster.resources.iter().all(|rsc| rsc.assigned.is_some()));

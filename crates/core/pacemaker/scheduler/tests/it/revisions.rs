@@ -1,7 +1,7 @@
 //! [SCHED-39] Resources that only the first plan blocks.
 
 use crate::cluster::{TestCluster, primitive};
-use crate::planned::{PLANNED, changes, collective, location, without_probes};
+use crate::planned::{PLANNED, changes, collective, cpu, location, without_probes};
 
 /// `db` prefers node one, but can run only where `base` is promoted. `apps` is ordered after it,
 /// through `ip`.
@@ -49,4 +49,45 @@ fn a_clone_with_notifications_starts_after_its_prerequisite_was_reassigned() {
 fn an_interleaved_clone_needs_no_indirect_prerequisite_on_its_own_node() {
     let colocation = "<rsc_colocation id='c' rsc='apps' with-rsc='ip' score='100'/>";
     assert_both_instances_start(chain(("interleave", "true")).constraint(colocation));
+}
+
+#[test]
+fn a_dependent_does_not_give_the_capacity_of_a_prerequisite_to_a_blocked_resource() {
+    let small = without_probes(1)
+        .option("placement-strategy", "utilization")
+        .node_set(0, &cpu("one", 2))
+        .primitive("follower", &[("priority", "10")], "")
+        .primitive("first", &[], &cpu("first", 2))
+        .primitive("light", &[], "")
+        .primitive("heavy", &[], &cpu("heavy", 2))
+        .constraint("<rsc_order id='o1' first='first' then='light'/>")
+        .constraint("<rsc_order id='o2' first='light' then='heavy'/>")
+        .constraint("<rsc_colocation id='c' rsc='follower' with-rsc='heavy' score='-100'/>");
+    let mut changes = changes(&small.status(PLANNED));
+    changes.sort();
+    assert_eq!(changes, ["first_start_0 one", "follower_start_0 one", "light_start_0 one"]);
+}
+
+/// `db` has no promotion score until it has started, so `ip` is blocked at first.
+#[test]
+fn a_blocked_resource_does_not_change_where_another_is_promoted() {
+    let promotable =
+        |id, inner| collective("clone", id, &[("promotable", "true")], &primitive(inner, &[], ""));
+    let small = without_probes(2)
+        .resource(&promotable("bases", "base"))
+        .resource(&promotable("dbs", "db"))
+        .primitive("ip", &[], "")
+        .constraint(
+            "<rsc_colocation id='c1' rsc='dbs' with-rsc='bases' with-rsc-role='Promoted'
+             score='INFINITY'/>
+             <rsc_colocation id='c2' rsc='ip' with-rsc='dbs' with-rsc-role='Promoted' score='100'/>
+             <rsc_order id='o' first='dbs' first-action='promote' then='ip' then-action='start'/>",
+        )
+        .constraint(&location("bases", "one", "100"))
+        .attribute(0, "master-base", "5")
+        .attribute(1, "master-base", "6")
+        .ran(0, "base", "start", 0)
+        .ran(1, "base", "start", 0);
+    let actions = small.status(PLANNED).actions();
+    assert!(actions.iter().any(|it| it.ends_with("_promote_0 one")), "{actions:?}");
 }
