@@ -3,6 +3,7 @@
 //! environment that agents inherit.
 
 mod agent_environment;
+mod claims_directory;
 
 use std::fmt::Display;
 use std::os::unix::fs::DirBuilderExt;
@@ -50,8 +51,10 @@ pub fn prepare(setup: &mut ProcessSetup) -> Result<ClusterUser, ExitCode> {
     // reboot clears it.
     process.child_registry = Some(format!("/run/{}.children", process.daemon).into());
     let claims = format!("/run/{}.claims", process.daemon);
-    // If this fails, the core warns about the first file that it cannot read or write.
-    let _ = std::fs::DirBuilder::new().mode(0o700).create(&claims);
+    if let Err(error) = claims_directory::prepare(Path::new(&claims), Path::new("/proc/self/exe")) {
+        warnings
+            .push(format!("Could not update the record of active resources in {claims}: {error}"));
+    }
     process.runtime_dir = Some(claims.into());
     let systemd = Arc::new(Systemd::default());
     process.units = Some(Arc::new(move |call| {
