@@ -60,7 +60,7 @@ pub(crate) fn run(args: &Args) -> Result<(), InspectError> {
         let mut diagnosis =
             Diagnosis::new(started.as_ref().unwrap_or(&input), unpack_options)?.with_lines();
         diagnosis.find_changed_parameters(saved_inputs::before(&file));
-        report.add_present(&diagnosis, &[])?;
+        report.add_present(&diagnosis, None)?;
         if started.is_some() {
             report.warnings = vec![NO_STATUS.to_owned()];
         }
@@ -68,7 +68,7 @@ pub(crate) fn run(args: &Args) -> Result<(), InspectError> {
         let state = report.add_past(Some(at), args.timeout)?;
         report.transitions.extend(state);
         // No transition records a fencing that an administrator has requested.
-        let history = fencing_history();
+        let history = fencing_history().unwrap_or_default();
         let earlier = history.iter().filter(|entry| entry.completed.0 <= at);
         report.last_change = last_fencing(earlier, &args.subject).map(Source::from);
         if report.transitions.is_empty() {
@@ -91,7 +91,7 @@ impl WhyReport {
     fn add_present(
         &mut self,
         diagnosis: &Diagnosis,
-        fencing: &[HistoryEntry],
+        fencing: Option<&[HistoryEntry]>,
     ) -> Result<Vec<Subject>, InspectError> {
         let is_named = !self.subject.is_empty();
         let subjects =
@@ -102,8 +102,7 @@ impl WhyReport {
         self.warnings = diagnosis.warnings();
         self.overview = diagnosis.overview(&subjects, fencing);
         if self.is_detailed {
-            self.answers = subjects.iter().map(|subject| diagnosis.explain(*subject)).collect();
-            self.answers.iter_mut().for_each(|answer| answer.note_failed_fencing(fencing));
+            self.answers = subjects.iter().map(|it| diagnosis.explain_with(*it, fencing)).collect();
         }
         Ok(subjects)
     }
@@ -119,7 +118,8 @@ impl WhyReport {
             diagnosis.find_changed_parameters(saved_inputs::latest());
         }
         let history = fencing_history();
-        let subjects = self.add_present(&diagnosis, &history)?;
+        let subjects = self.add_present(&diagnosis, history.as_deref())?;
+        let history = history.unwrap_or_default();
         if self.subject.is_empty() {
             return Ok(());
         }
@@ -208,10 +208,10 @@ impl WhyReport {
     }
 }
 
-/// The fencer's history, which is empty if the fencer cannot be queried.
-fn fencing_history() -> Vec<HistoryEntry> {
+/// The fencer's history, unless the fencer cannot be queried.
+fn fencing_history() -> Option<Vec<HistoryEntry>> {
     let client = pcmk_client::fencer::Client::connect(CLIENT_NAME, BRIEF_WAIT);
-    client.and_then(|mut fencer| fencer.history()).unwrap_or_default()
+    client.and_then(|mut fencer| fencer.history()).ok()
 }
 
 /// Whether `decision` has the action that caused `change`. Only the task and the node of a name

@@ -110,13 +110,11 @@ impl Site {
             return refusal(StatusCode::SERVICE_UNAVAILABLE, &status.message);
         };
         let subjects = diagnosis.subjects(&name);
-        let mut answers: Vec<Answer> =
-            subjects.iter().take(ANSWERS_MAX).map(|it| diagnosis.explain(*it)).collect();
+        let fencing = dashboard.fencing.current(now_ms).ok().map(Vec::as_slice);
+        let explain = |subject: &_| diagnosis.explain_with(*subject, fencing);
+        let answers: Vec<Answer> = subjects.iter().take(ANSWERS_MAX).map(explain).collect();
         if answers.is_empty() {
             return refusal(StatusCode::NOT_FOUND, "There is no resource or node of this name.");
-        }
-        if let Ok(history) = dashboard.fencing.current(now_ms) {
-            answers.iter_mut().for_each(|answer| answer.note_failed_fencing(history));
         }
         let is_wanted = |past: &&Answer| {
             answers.iter().any(|it| clone_strip(&it.subject) == clone_strip(&past.subject))

@@ -1,8 +1,9 @@
 //! Adds what only the fencer knows: who requested a fencing, and whether it has failed.
 
 use pcmk_proto::fencer::{HistoryEntry, HistoryState};
+use sched_model::NodeIdx;
 
-use crate::diagnosis::{Answer, Cause, Source, SourceKind};
+use crate::diagnosis::{Answer, Cause, Diagnosis, Source, SourceKind, Subject};
 
 /// The latest completed attempt to fence a node.
 pub fn last_fencing<'a>(
@@ -31,14 +32,35 @@ impl From<&HistoryEntry> for Source {
     }
 }
 
+impl Diagnosis {
+    /// Explains a subject, and compares the planned fencing with the fencer's history if that is
+    /// known.
+    pub fn explain_with(&self, subject: Subject, fencing: Option<&[HistoryEntry]>) -> Answer {
+        let mut answer = self.explain(subject);
+        if let Some(history) = fencing {
+            answer.note_fencing(history, |node| self.needs_fencer(node));
+        }
+        answer
+    }
+
+    /// Whether the plan asks the fencer to fence a node. A guest is recovered without the fencer.
+    fn needs_fencer(&self, name: &str) -> bool {
+        let plan = &self.plan;
+        let is_guest = |node: NodeIdx| *plan[node].name == *name && plan.is_guest(node);
+        plan.fence_reports().iter().any(|it| *it.node == *name && it.task != "on")
+            && !plan.node_order.iter().copied().any(is_guest)
+    }
+}
+
 impl Answer {
-    /// Amends the answer if it depends on fencing or unfencing whose last attempt has failed,
-    /// because the scheduler assumes that fencing will succeed. Failed fencing that is not being
-    /// retried becomes the answer's last cause.
-    pub fn note_failed_fencing(&mut self, history: &[HistoryEntry]) {
+    /// Amends the answer if it depends on fencing or unfencing that has failed or was not
+    /// requested, because the scheduler assumes that fencing will succeed. Failed fencing that is
+    /// not being retried becomes the answer's last cause.
+    fn note_fencing(&mut self, history: &[HistoryEntry], needs_fencer: impl Fn(&str) -> bool) {
         let (length, causes) = (self.answer.len(), self.causes.len());
         self.note_failed_unfencing(history);
         self.note_failed_attempt(history);
+        self.note_missing_attempt(history, needs_fencer);
         let Some(brief) = self.brief.as_mut().filter(|_| self.answer.len() > length) else {
             return;
         };
@@ -92,6 +114,25 @@ impl Answer {
         });
     }
 
+    /// A cleanup of the history erases the failures after which the DC has given up.
+    fn note_missing_attempt(
+        &mut self,
+        history: &[HistoryEntry],
+        needs_fencer: impl Fn(&str) -> bool,
+    ) {
+        let Some(cause) = self.causes.iter().find(|cause| cause.kind == "fencing") else { return };
+        let node = &cause.subject;
+        // Without `concurrent-fencing`, the node may be waiting for its turn.
+        let is_busy = history.iter().any(|it| matches!(it.state, HistoryState::Pending(_)));
+        if !is_busy && last_fencing(history, node).is_none() && needs_fencer(node) {
+            self.answer += &format!(" No attempt to fence {node} is pending.");
+            self.next_step = format!(
+                "If none begins, the DC has given up until its next transition \
+                 (stonith-max-attempts). Then run `stonith_admin --reboot {node}`."
+            );
+        }
+    }
+
     fn note_failed_unfencing(&mut self, history: &[HistoryEntry]) {
         let Some(cause) = self.causes.iter().find(|cause| cause.kind == "unfencing") else {
             return;
@@ -143,7 +184,7 @@ mod tests {
         let (subject, kind) = ("n2".into(), kind.into());
         let cause = Cause { subject, kind, text: String::new(), sources: Vec::new() };
         let mut answer = Answer { causes: vec![cause], ..Answer::default() };
-        answer.note_failed_fencing(&attempts.iter().map(entry).collect::<Vec<_>>());
+        answer.note_fencing(&attempts.iter().map(entry).collect::<Vec<_>>(), |_| true);
         answer
     }
 
@@ -152,12 +193,20 @@ mod tests {
         for isolated in [false, true] {
             let brief = Some(crate::diagnosis::Brief { isolated, ..Default::default() });
             let mut answer = Answer { brief, ..answer_after(&[]) };
-            answer.note_failed_fencing(&[entry("n2", "reboot", HistoryState::Failed)]);
+            answer.note_fencing(&[entry("n2", "reboot", HistoryState::Failed)], |_| true);
             let brief = answer.brief.unwrap();
             assert_eq!(brief.root_causes[0].kind, "fencing-failed");
             assert_eq!(brief.next_step, answer.next_step);
             assert_eq!(brief.next_step.contains("--confirm"), !isolated);
         }
+    }
+
+    #[test]
+    fn a_fencing_that_the_fencer_does_not_know_is_not_pending() {
+        let is_missing = |attempts: &[_]| answer_after(attempts).answer.contains("No attempt");
+        assert!(is_missing(&[]) && is_missing(&[("n3", HistoryState::Done)]));
+        assert!(!is_missing(&[("n3", HistoryState::Pending(1))]));
+        assert!(!is_missing(&[("n2", HistoryState::Done)]));
     }
 
     #[test]

@@ -66,8 +66,8 @@ impl Diagnosis {
         all.filter(|subject| self.condition(*subject) < Condition::Healthy).collect()
     }
 
-    /// Explains subjects briefly. `fencing` is the fencer's history, as far as it is known.
-    pub fn overview(&self, subjects: &[Subject], fencing: &[HistoryEntry]) -> Overview {
+    /// Explains subjects briefly. `fencing` is the fencer's history, if it is known.
+    pub fn overview(&self, subjects: &[Subject], fencing: Option<&[HistoryEntry]>) -> Overview {
         let mut alike: BTreeMap<_, Vec<Subject>> = BTreeMap::new();
         for &subject in subjects {
             alike.entry(self.likeness(subject)).or_default().push(subject);
@@ -86,8 +86,7 @@ impl Diagnosis {
             *count += 1;
             let names = set.iter().map(|subject| self.name(*subject).to_owned());
             if *count <= EXPLAINED_MAX {
-                let mut answer = self.explain(set[0]);
-                answer.note_failed_fencing(fencing);
+                let answer = self.explain_with(set[0], fencing);
                 overview.add(&answer, names.skip(1).collect(), self.outlook(set[0]));
             } else {
                 overview.omitted.extend(names);

@@ -118,7 +118,7 @@ impl Staged {
 fn text(diagnosis: &Diagnosis, name: &str) -> String {
     let subjects = if name.is_empty() { diagnosis.problems() } else { diagnosis.subjects(name) };
     let mut lines = Vec::new();
-    for topic in diagnosis.overview(&subjects, &[]).topics {
+    for topic in diagnosis.overview(&subjects, None).topics {
         let Brief { headline, root_causes, notes, next_step, .. } = topic.brief;
         lines.push(headline);
         lines.extend(root_causes.into_iter().skip(1).map(|cause| cause.text).chain(notes));
