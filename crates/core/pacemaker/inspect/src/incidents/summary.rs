@@ -159,7 +159,10 @@ impl Incident {
     /// The summary, after a sentence about `subject`, such as "The last failover".
     pub fn headline(&self, subject: &str) -> String {
         let verdict = match self.outcome {
-            Outcome::NoOutage | Outcome::Recovered => format!("took {}", seconds(self.duration_ms)),
+            Outcome::NoOutage | Outcome::Recovered => {
+                let bound = if self.began_ms < self.noticed_ms { " at most" } else { "" };
+                format!("took {}{bound}", seconds(self.duration_ms))
+            }
             Outcome::Pending => "has not finished".into(),
             Outcome::Down => "has left a service down".into(),
             Outcome::Stopped => "has left a service stopped".into(),

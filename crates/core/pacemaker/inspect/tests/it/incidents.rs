@@ -91,7 +91,7 @@ fn the_side_without_quorum_is_lost_even_if_it_reports_first() {
     journals.action(113, "n1", "start", ocf::OK);
     assert_eq!(
         journals.only_incident().headline("It"),
-        "It took 14.000 s. Cause: Node n2 is lost (n2 kept running, but lost contact with the \
+        "It took 14.000 s at most. Cause: Node n2 is lost (n2 kept running, but lost contact with the \
          others). n2 was fenced. web was down for 2.000 s to 14.000 s, and was recovered on n1."
     );
 }
