@@ -3,6 +3,7 @@
 
 mod attributes;
 mod beside;
+mod bundles;
 mod cibadmin;
 mod cibsecret;
 mod crm_attribute;

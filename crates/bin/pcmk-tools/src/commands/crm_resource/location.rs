@@ -68,13 +68,14 @@ fn ban_current(
     let active = cluster.active_count(rsc);
     let node = if active == 1 {
         cluster.current_node(rsc)
-    } else if cluster[rsc].is(RscFlags::PROMOTABLE) {
-        let promoted = promoted_instances(cluster, rsc);
+    } else if let Some(promoted) = promoted_nodes(cluster, rsc)
+        && (args.promoted || cluster[rsc].is(RscFlags::PROMOTABLE))
+    {
         if promoted.len() != 1 {
             let (resource, promoted) = (name.into(), promoted.len());
             return Err(UsageError::NoSinglePromotedNode { resource, active, promoted }.into());
         }
-        cluster.current_node(promoted[0])
+        promoted[0]
     } else {
         None
     };
@@ -85,9 +86,17 @@ fn ban_current(
     ban_from(session, args, (name, &host), args.promoted, output)
 }
 
-fn promoted_instances(cluster: &Cluster, rsc: RscIdx) -> Vec<RscIdx> {
-    let children = cluster[rsc].children.iter().copied();
-    children.filter(|child| cluster.state(*child, true) == Role::Promoted).collect()
+/// The node of each promoted instance, or the host of each promoted replica. Returns `None` if the
+/// resource is not promotable.
+fn promoted_nodes(cluster: &Cluster, rsc: RscIdx) -> Option<Vec<Option<NodeIdx>>> {
+    let clone = cluster.bundled_resource(rsc).unwrap_or(rsc);
+    let instances = cluster[clone].children.iter().copied();
+    let promoted = instances.filter(|instance| cluster.state(*instance, true) == Role::Promoted);
+    let nodes = promoted.map(|instance| match cluster.current_node(instance) {
+        Some(node) if clone != rsc => cluster.current_node(cluster.current_guest_container(node)?),
+        node => node,
+    });
+    cluster[clone].is(RscFlags::PROMOTABLE).then(|| nodes.collect())
 }
 
 fn ban_from(
@@ -164,7 +173,7 @@ fn move_to(
     let mut name = name.to_owned();
     let cluster = &session.cluster;
     let mut promoted = args.promoted;
-    if promoted && !cluster[rsc].is(RscFlags::PROMOTABLE) {
+    if promoted && promoted_nodes(cluster, rsc).is_none() {
         let top = cluster.uber_parent(rsc);
         if cluster[top].is(RscFlags::PROMOTABLE) {
             let id = &cluster[rsc].id;
@@ -238,13 +247,11 @@ fn move_source(
 ) -> Result<(Option<NodeIdx>, usize), ReturnCode> {
     let (mut current, mut count) = (cluster.current_node(rsc), cluster.active_count(rsc));
     let mut is_clone = cluster[rsc].kind() == sched_model::ResourceKind::Clone;
-    if cluster[rsc].is(RscFlags::PROMOTABLE) {
-        let instances = promoted_instances(cluster, rsc);
-        if promoted || !instances.is_empty() {
-            count = instances.len();
-            current = instances.last().and_then(|last| cluster.current_node(*last));
-            is_clone &= instances.is_empty();
-        }
+    if let Some(nodes) = promoted_nodes(cluster, rsc)
+        && (promoted || is_clone && !nodes.is_empty())
+    {
+        (count, current) = (nodes.len(), nodes.last().copied().flatten());
+        is_clone &= nodes.is_empty();
     }
     match count {
         0 | 1 => Ok((current, count)),
