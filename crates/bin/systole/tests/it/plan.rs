@@ -253,3 +253,26 @@ fn numbering_the_instances_of_a_clone_restarts_them() {
     let parts = ["Would be interrupted: web."];
     assert_plan(&Scratch::new("plan-unique"), [&present, unique, "new.xml"], 1, &parts);
 }
+
+#[test]
+fn replacing_the_containers_of_a_bundle_is_no_outage() {
+    let bundle = r#"s|<resources>|&<bundle id="b"><podman image="i"/><network ip-range-start="10.0.0.1"/></bundle>|"#;
+    let (scratch, present) = (Scratch::new("plan-bundle"), format!("{STARTED}; {bundle}"));
+    for edit in ["s/<podman/<docker/", "s/10.0.0.1/10.0.0.5/"] {
+        assert_plan(
+            &scratch,
+            [&present, edit, "new.xml"],
+            1,
+            &["Would be interrupted: b-podman-0."],
+        );
+    }
+}
+
+#[test]
+fn an_unmanaged_primitive_ends_with_its_container() {
+    let bundle = r#"s|<resources>|&<bundle id="b"><podman image="i"/><network control-port="3121"/><primitive id="inner" class="ocf" provider="heartbeat" type="Dummy"><meta_attributes id="m"><nvpair id="u" name="is-managed" value="true"/></meta_attributes></primitive></bundle>|"#;
+    let edit = r#"/id="u"/s/true/false/; s/image="i"/image="j"/"#;
+    let present = format!("{STARTED}; {bundle}");
+    let parts = ["Would stay down: inner."];
+    assert_plan(&Scratch::new("plan-unmanaged"), [&present, edit, "new.xml"], 2, &parts);
+}

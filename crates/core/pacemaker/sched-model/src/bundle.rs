@@ -118,10 +118,10 @@ impl BundleConfig {
         let mut text = String::new();
         for (offset, ip) in addresses.iter().enumerate() {
             let Some(ip) = ip else { continue };
-            let entry = if self.agent != ContainerAgent::Rkt && self.add_host {
-                format!(" --add-host={prefix}-{offset}:{ip}")
-            } else {
-                format!(" --hosts-entry={ip}={prefix}-{offset}")
+            let entry = match self.agent {
+                ContainerAgent::Rkt => format!(" --hosts-entry={ip}={prefix}-{offset}"),
+                _ if self.add_host => format!(" --add-host={prefix}-{offset}:{ip}"),
+                _ => continue,
             };
             text.push_str(&entry);
         }
@@ -379,7 +379,7 @@ pub fn read(
     if let Some(primitive) = node.child("primitive") {
         if !bundle.has_network() {
             let text = format!(
-                "Cannot control {name} inside {} without either ip-range-start or control-port",
+                "Cannot control {} inside {name} without either ip-range-start or control-port",
                 primitive.attr("id").unwrap_or_default()
             );
             reports.config_error(FUNCTION, text);

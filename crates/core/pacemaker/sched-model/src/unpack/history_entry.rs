@@ -368,6 +368,10 @@ impl Cluster {
                 self.set_active(rsc);
             }
             Task::Promote => self[rsc].role = Role::Promoted,
+            // [SCHED-84] Otherwise its guest would count as fenced before the container has ended.
+            Task::Stop if self.verdict.is_planned && self[rsc].is(RscFlags::REPLICA_CONTAINER) => {
+                self.set_active(rsc);
+            }
             Task::MigrateTo if self[op.node].unclean => {
                 let target = self.histories[op.entry].migrate_target();
                 if let Some(target) = target.and_then(|name| self.node_named(name)) {

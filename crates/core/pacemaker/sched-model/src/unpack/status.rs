@@ -226,7 +226,9 @@ impl Cluster {
         }
         self.read_standby_and_maintenance(node);
         let connection = self[node].connection;
-        if connection.is_some_and(|rsc| !self[rsc].is(RscFlags::MANAGED)) {
+        if connection.is_some_and(|rsc| !self[rsc].is(RscFlags::MANAGED))
+            || self.replica_host_in_maintenance(node).is_some()
+        {
             self[node].maintenance = true;
         }
         let discovery = self.own_attr(node, "resource-discovery-enabled");
@@ -237,6 +239,13 @@ impl Cluster {
         if disabled && (!self.is_remote_node(node) || self.options.fencing_enabled) {
             self[node].discovery_enabled = false;
         }
+    }
+
+    /// [SCHED-84] The host of a bundle node, if it is in maintenance. The replica's connection does
+    /// not always show that, because it can run on another node.
+    pub fn replica_host_in_maintenance(&self, node: NodeIdx) -> Option<NodeIdx> {
+        let container = self.current_guest_container(node).filter(|_| self.is_bundle_node(node))?;
+        self[container].running_on.iter().copied().find(|host| self[*host].maintenance)
     }
 
     fn warn_of_discovery_attr(&self, node: NodeIdx) {

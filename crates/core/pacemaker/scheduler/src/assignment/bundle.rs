@@ -12,6 +12,7 @@ use crate::causes;
 use crate::common::nodes::preferred_nodes;
 use crate::common::resources::{instance_matches, instances_of, max_per_node, replicas};
 use crate::constraints::ColocationIdx;
+use crate::constraints::tickets::ticket_cause;
 use crate::criteria::threshold_reached;
 
 impl Assigner<'_> {
@@ -73,8 +74,12 @@ impl Assigner<'_> {
                 entry.score = score;
             }
         }
-        self.cluster.set_cause(|cluster| causes::bundle(cluster, cluster.uber_parent(child)));
+        self.cluster.set_cause(|cluster| causes::bundle(cluster, cluster.outermost(child)));
         self.cluster.record_score_changes(child);
+        if let Some(constraint) = self.tickets.ban_of(child) {
+            self.cluster.set_cause(|cluster| ticket_cause(cluster, constraint));
+            self.cluster.add_score_everywhere(child, -INFINITY);
+        }
         let Some(clone) = self.cluster[child].parent else { return };
         self.cluster[clone].flags.insert(RscFlags::ASSIGNING);
         self.assign(child, replica.node, stop_if_fail);

@@ -197,19 +197,11 @@ impl Assigner<'_> {
 
     /// Adds the scores that the promoted-role locations of `owner` give to the instance's node.
     fn apply_promoted_locations(&mut self, instance: RscIdx, owner: RscIdx, chosen: NodeIdx) {
-        let host =
-            self.host_of(chosen).filter(|it| *it != chosen && self.cluster.verdict.is_planned);
+        let clone = self.cluster.uber_parent(instance);
         for &location in self.locations.of(owner).iter().rev() {
-            let location = &self.locations[location];
-            if location.role != Role::Promoted {
-                continue;
-            }
-            // [SCHED-82] A location that matches no bundle node is about the hosts of the replicas.
-            let names_hosts = || !location.nodes.iter().any(|it| self.cluster.is_bundle_node(it.0));
-            let wanted = host.filter(|_| names_hosts()).unwrap_or(chosen);
-            // Upstream builds a rule's node list in reverse, so the last entry wins.
-            let entry = location.nodes.iter().rev().find(|(node, _)| *node == wanted);
-            if let Some((_, score)) = entry.copied() {
+            if let Some(score) =
+                self.locations[location].promotion_score(self.cluster, clone, chosen)
+            {
                 self.cluster[instance].priority =
                     add_scores(self.cluster[instance].priority, score);
             }

@@ -386,7 +386,9 @@ impl ImplicitConstraints<'_> {
         self.order_promotable_restart(rsc);
         self.order_tasks(rsc, Task::Demote, inner, Task::Demote, GRAPHED_FIRST);
         self.order_tasks(inner, Task::Demoted, rsc, Task::Demoted, GRAPHED_THEN);
-        self.order_tasks(rsc, Task::Promote, inner, Task::Promote, GRAPHED_FIRST);
+        // [SCHED-83] An order that blocks the bundle's promotion blocks that of its replicas.
+        let blocks = if self.cluster.verdict.is_planned { BLOCKS } else { OrderingFlags::empty() };
+        self.order_tasks(rsc, Task::Promote, inner, Task::Promote, GRAPHED_FIRST | blocks);
         self.order_tasks(inner, Task::Promoted, rsc, Task::Promoted, GRAPHED_THEN);
     }
 

@@ -4,7 +4,9 @@ use std::ops::{Index, IndexMut};
 
 use ha_xml::NodeId;
 use sched_model::role::Discovery;
-use sched_model::{NodeIdx, Role, RscIdx};
+use sched_model::{Cluster, LocationKind, NodeIdx, Role, RscIdx};
+
+use crate::common::resources::replicas;
 
 /// The scores that a location constraint, one of its rules, or node health gives to a resource.
 #[derive(Debug, Clone)]
@@ -18,6 +20,41 @@ pub(crate) struct Location {
     pub(crate) discovery: Discovery,
     /// The `rsc_location` or `rule` element. `None` for node health.
     pub(crate) source: Option<NodeId>,
+}
+
+impl Location {
+    /// The score for promoting an instance of `clone` on a node, if this location gives one.
+    pub(crate) fn promotion_score(
+        &self,
+        cluster: &Cluster,
+        clone: RscIdx,
+        node: NodeIdx,
+    ) -> Option<i32> {
+        if self.role != Role::Promoted {
+            return None;
+        }
+        let container = cluster.guest_container(node).filter(|_| {
+            cluster.verdict.is_planned
+                && cluster.is_bundle_node(node)
+                && self.is_about_hosts(cluster, clone, node)
+        });
+        let host = container.and_then(|rsc| cluster.location(rsc, LocationKind::Assigned));
+        self.score_on(host.unwrap_or(node))
+    }
+
+    /// [SCHED-82] Whether the location is about the hosts of a bundle's replicas. It then matches
+    /// another kind of node, and treats all replicas like the one on `node`.
+    fn is_about_hosts(&self, cluster: &Cluster, clone: RscIdx, node: NodeIdx) -> bool {
+        let score = self.score_on(node);
+        let replicas = replicas(cluster, cluster.outermost(clone));
+        self.nodes.iter().any(|(other, _)| !cluster.is_bundle_node(*other))
+            && replicas.iter().filter_map(|it| it.node).all(|it| self.score_on(it) == score)
+    }
+
+    /// Upstream builds a rule's node list in reverse, so the last entry wins.
+    fn score_on(&self, node: NodeIdx) -> Option<i32> {
+        self.nodes.iter().rev().find(|(other, _)| *other == node).map(|(_, score)| *score)
+    }
 }
 
 /// An index into [`Locations`].

@@ -11,11 +11,21 @@ use sched_model::{Cluster, Role, RscIdx};
 #[derive(Debug, Default)]
 pub(crate) struct TicketConstraints {
     by_resource: BTreeMap<RscIdx, Vec<TicketConstraint>>,
+    /// [SCHED-83] The primitives in bundles that a missing ticket bans.
+    bans: BTreeMap<RscIdx, TicketConstraint>,
 }
 
 impl TicketConstraints {
     pub(super) fn add(&mut self, rsc: RscIdx, constraint: TicketConstraint) {
         self.by_resource.entry(rsc).or_default().push(constraint);
+    }
+
+    pub(super) fn add_ban(&mut self, rsc: RscIdx, constraint: TicketConstraint) {
+        self.bans.insert(rsc, constraint);
+    }
+
+    pub(crate) fn ban_of(&self, rsc: RscIdx) -> Option<&TicketConstraint> {
+        self.bans.get(&rsc)
     }
 
     pub(crate) fn of(&self, rsc: RscIdx) -> &[TicketConstraint] {

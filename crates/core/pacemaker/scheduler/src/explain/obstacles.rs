@@ -229,7 +229,11 @@ impl Plan {
                 let is_implied = related.relation.intersects(OrderingFlags::FIRST_IMPLIES_THEN)
                     && !first.is(ActionFlags::OPTIONAL);
                 let blocks = OrderingFlags::UNRUNNABLE_FIRST_BLOCKS | OrderingFlags::MIN_RUNNABLE;
-                let is_needed = related.relation.intersects(blocks) || is_implied || is_stuck;
+                // An order blocks an instance's promotion through that of its clone or bundle.
+                let is_inherited = first.task == Task::Promote
+                    && first.rsc.is_some_and(|other| self.is_inside(rsc, other));
+                let is_needed =
+                    related.relation.intersects(blocks) || is_implied || is_stuck || is_inherited;
                 if !is_needed || first.is(ActionFlags::RUNNABLE) || !seen.insert(related.action) {
                     continue;
                 }

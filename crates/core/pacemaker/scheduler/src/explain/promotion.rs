@@ -109,12 +109,8 @@ impl Plan {
         let locations = &self.constraints.locations;
         for index in [self.instance_of(rsc), clone].iter().flat_map(|it| locations.of(*it)) {
             let location = &locations[*index];
-            let entry = location.nodes.iter().rev().find(|(on, _)| *on == node);
-            if let Some((_, amount)) = entry.filter(|_| location.role == Role::Promoted) {
-                terms.push(scored(
-                    *amount,
-                    guarded(causes::location_cause(self, location), *amount),
-                ));
+            if let Some(amount) = location.promotion_score(self, clone, node) {
+                terms.push(scored(amount, guarded(causes::location_cause(self, location), amount)));
             }
         }
         let colocations = &self.constraints.colocations;

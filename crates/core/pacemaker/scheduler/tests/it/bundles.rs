@@ -1,4 +1,7 @@
-//! Edits that remove parts of a running bundle, and constraints with its promoted role.
+//! Bundles: edits that remove parts, constraints with the promoted role, and the replicas' state.
+
+use pcmk_types::Task;
+use sched_model::{Cluster, RscFlags};
 
 use crate::cluster::{LOST, TestCluster, entry, primitive};
 use crate::orders::{assert_sequence, is_sequence};
@@ -17,22 +20,39 @@ fn bundle(runtime: &str, replicas: usize, host: u8) -> String {
 /// Adds the history of a replica with podman. Replica 0 is promoted on node two, and replica 1 runs on
 /// node one. `last` is the container's last action with its result.
 fn with_replica(small: TestCluster, number: usize, last: (&str, i32)) -> TestCluster {
-    let part = |id: String, agent, (task, rc)| {
-        entry(&id, task, rc).replace("systole", "heartbeat").replace("Nothing", agent)
-    };
-    let (node, guest) = (1 - number, format!("db-{number}"));
-    small
-        .history(node, part(format!("db-ip-10.0.0.{}", number + 1), "IPaddr2", RUNNING))
-        .history(node, part(format!("db-podman-{number}"), "podman", last))
-        .history(node, connection(&guest, "start", 0))
-        .status(&format!(
-            "<node_state id='{guest}' uname='{guest}' remote_node='true' in_ccm='true'>\
+    let (node, ip) = (1 - number, format!("db-ip-10.0.0.{}", number + 1));
+    let (container, guest) = (format!("db-podman-{number}"), format!("db-{number}"));
+    let small = with_part(small, node, &ip, &agent_entry(&ip, "IPaddr2", RUNNING));
+    let small = with_part(small, node, &container, &agent_entry(&container, "podman", last));
+    let small = with_part(small, node, &guest, &connection(&guest, "start", 0));
+    with_guest(small, number)
+}
+
+fn agent_entry(id: &str, agent: &str, (task, rc): (&str, i32)) -> String {
+    entry(id, task, rc).replace("systole", "heartbeat").replace("Nothing", agent)
+}
+
+/// Adds the history of a part. It has the parameters that it would have in `resized(2)`.
+fn with_part(small: TestCluster, node: usize, id: &str, history: &str) -> TestCluster {
+    let original = without_probes(2).resource(&bundle("podman", 2, 1)).parsed();
+    let mut cluster = Cluster::unpack(&original, 1_700_000_000, false).unwrap();
+    let rsc = cluster.find(id).unwrap();
+    let host = cluster.node_named(["one", "two"][node]).unwrap();
+    let digest = cluster.calculate_digest(rsc, &Task::Start, 0, host, None, false);
+    small.history(node, history.replace("f2317cad3d54cec5d7d7aa7d0bf35cf8", &digest.all))
+}
+
+/// Adds the history of the primitive in a replica.
+fn with_guest(small: TestCluster, number: usize) -> TestCluster {
+    let guest = format!("db-{number}");
+    small.status(&format!(
+        "<node_state id='{guest}' uname='{guest}' remote_node='true' in_ccm='true'>\
              <lrm id='{guest}'><lrm_resources>{}</lrm_resources></lrm>\
              <transient_attributes id='{guest}'><instance_attributes id='t{number}'>\
              <nvpair id='s{number}' name='master-p' value='5'/></instance_attributes>\
              </transient_attributes></node_state>",
-            entry("p", ["promote", "start"][number], 0)
-        ))
+        entry("p", ["promote", "start"][number], 0)
+    ))
 }
 
 /// One running replica of a bundle that is now configured with `runtime` and that address.
@@ -153,4 +173,102 @@ fn a_dependent_of_the_promoted_replica_follows_it() {
         text(&small, "vip")[0],
         "vip is stopped and will start on two: it follows db (colocation constraint c)."
     );
+}
+
+/// [SCHED-81]
+#[test]
+fn a_new_runtime_does_not_start_while_a_frozen_partition_lacks_the_former_one() {
+    let small = edited("docker", 1, RUNNING).fencing().option("no-quorum-policy", "freeze");
+    let actions = small.without_quorum().state(1, LOST).status(PLANNED).actions();
+    let starts = Vec::from_iter(actions.iter().filter(|it| it.contains("_start_0 ")));
+    assert!(starts.is_empty(), "{actions:?}");
+}
+
+/// The starts, stops and role changes of `p` without and with the planner.
+fn changes_of_p(small: impl Fn() -> TestCluster) -> [Vec<String>; 2] {
+    let tasks = ["p_start_0 ", "p_stop_0 ", "p_promote_0 ", "p_demote_0 "];
+    ["", PLANNED].map(|status| {
+        let mut actions = small().status(status).actions();
+        actions.retain(|it| tasks.iter().any(|task| it.starts_with(task)));
+        actions.sort();
+        actions
+    })
+}
+
+/// [SCHED-82]
+#[test]
+fn a_rule_that_matches_all_replicas_applies_to_their_hosts() {
+    let all_but = |name: &str| {
+        let rule = format!(
+            "<rsc_location id='l' rsc='db'><rule id='r' role='Promoted' score='-INFINITY'>\
+             <expression id='e' attribute='#uname' operation='ne' value='{name}'/></rule>\
+             </rsc_location>"
+        );
+        changes_of_p(|| resized(2).constraint(&rule))
+    };
+    let switchover = ["p_demote_0 db-0", "p_promote_0 db-1"];
+    assert_eq!(all_but("one"), [&switchover[..1], &switchover]);
+    assert_eq!(all_but("db-1"), [switchover, switchover]);
+}
+
+/// [SCHED-83]
+#[test]
+fn a_missing_ticket_demotes_or_stops_the_primitive() {
+    let without_ticket = |attrs: &str| {
+        changes_of_p(|| resized(2).constraint(&format!("<rsc_ticket id='t' ticket='T' {attrs}/>")))
+    };
+    let down = ["p_demote_0 db-0", "p_stop_0 db-0", "p_stop_0 db-1"];
+    assert_eq!(without_ticket("rsc='db' rsc-role='Promoted'"), [&[], &down[..1]]);
+    assert_eq!(without_ticket("rsc='p' loss-policy='stop'"), [&[][..], &down]);
+}
+
+/// [SCHED-83]
+#[test]
+fn a_replica_is_not_promoted_without_its_prerequisite() {
+    let small = || {
+        let small = resized(2).primitive("v", &[("target-role", "Stopped")], "");
+        small.ran(0, "v", "start", 0).constraint(
+            "<rsc_order id='o' first='v' first-action='start' then='db' then-action='promote'/>",
+        )
+    };
+    assert_eq!(changes_of_p(small)[1], ["p_demote_0 db-0"]);
+    let answer = text(&small().status(PLANNED), "p:0").remove(0);
+    assert!(answer.contains("it is ordered after the start of v"), "{answer}");
+}
+
+/// [SCHED-84]
+#[test]
+fn a_guest_is_not_fenced_while_the_stop_of_its_container_is_pending() {
+    let pending = agent_entry("db-podman-0", "podman", ("stop", 193))
+        .replace(r#"op-status="0""#, r#"op-status="-1""#);
+    let is_fenced = |status| {
+        let small = TestCluster::of(1).fencing().resource(&bundle("podman", 1, 1));
+        let actions = with_guest(small.history(0, pending.clone()), 0).status(status).actions();
+        actions.iter().any(|it| it.starts_with("stonith-db-0"))
+    };
+    assert_eq!([is_fenced(""), is_fenced(PLANNED)], [true, false]);
+}
+
+/// [SCHED-84] The connection has moved to node one, as after a restart of Pacemaker on the host.
+#[test]
+fn a_replica_stays_in_maintenance_with_its_host() {
+    let is_managed = |maintenance| {
+        let small = without_probes(2).resource(&bundle("podman", 1, 1));
+        let small = small.history(1, agent_entry("db-podman-0", "podman", RUNNING));
+        let small = with_guest(small.history(0, connection("db-0", "start", 0)), 0);
+        let plan = small.attribute(1, "maintenance", maintenance).plan();
+        plan.cluster()[plan.cluster().find("p:0").unwrap()].is(RscFlags::MANAGED)
+    };
+    assert_eq!([is_managed("false"), is_managed("true")], [true, false]);
+}
+
+#[test]
+fn add_host_selects_whether_a_container_gets_host_entries() {
+    let has_entries = |value: &str| {
+        let network = format!("<network add-host='{value}' ");
+        let xml = bundle("podman", 1, 1).replace("<network ", &network);
+        let graph = format!("{:?}", without_probes(1).resource(&xml).plan().graph());
+        ["--add-host=db-0", "--hosts-entry"].map(|option| graph.contains(option))
+    };
+    assert_eq!([has_entries("true"), has_entries("false")], [[true, false], [false, false]]);
 }

@@ -108,7 +108,9 @@ impl ConstraintUnpacker<'_> {
         };
         let constraint =
             TicketConstraint { ticket: ticket.into(), source: xml.id(), role, loss_policy };
-        self.constraints.tickets.add(rsc, constraint.clone());
+        // [SCHED-83] A bundle's promotions are those of its implicit clone.
+        let inner = self.cluster.bundled_resource(rsc).filter(|_| self.cluster.verdict.is_planned);
+        self.constraints.tickets.add(inner.unwrap_or(rsc), constraint.clone());
         self.apply_ticket(rsc, &constraint);
     }
 
@@ -129,7 +131,7 @@ impl ConstraintUnpacker<'_> {
         if !ticket.granted && !self.cluster[rsc].running_on.is_empty() {
             self.apply_loss_policy(rsc, constraint);
         } else if constraint.role != Role::Promoted || constraint.loss_policy == LossPolicy::Stop {
-            self.cluster.add_score_everywhere(rsc, -INFINITY);
+            self.ban_for_ticket(rsc, constraint);
         }
     }
 
@@ -137,14 +139,14 @@ impl ConstraintUnpacker<'_> {
         let role_matches =
             constraint.role == Role::Unknown || constraint.role == self.cluster[rsc].role;
         match constraint.loss_policy {
-            LossPolicy::Stop => self.cluster.add_score_everywhere(rsc, -INFINITY),
+            LossPolicy::Stop => self.ban_for_ticket(rsc, constraint),
             LossPolicy::Demote => {
                 if constraint.role != Role::Promoted {
-                    self.cluster.add_score_everywhere(rsc, -INFINITY);
+                    self.ban_for_ticket(rsc, constraint);
                 }
             }
             LossPolicy::Fence if role_matches => {
-                self.cluster.add_score_everywhere(rsc, -INFINITY);
+                self.ban_for_ticket(rsc, constraint);
                 for node in self.cluster[rsc].running_on.clone() {
                     self.cluster.fence_node(node, "deadman ticket was lost", false);
                 }
@@ -155,6 +157,14 @@ impl ConstraintUnpacker<'_> {
                 self.cluster[rsc].flags.insert(RscFlags::BLOCKED);
             }
             LossPolicy::Fence | LossPolicy::Freeze => {}
+        }
+    }
+
+    /// The assignment of a replica replaces its primitive's scores, so that ban is kept separately.
+    fn ban_for_ticket(&mut self, rsc: RscIdx, constraint: &TicketConstraint) {
+        self.cluster.add_score_everywhere(rsc, -INFINITY);
+        if self.cluster.verdict.is_planned && self.cluster.is_bundled(rsc) {
+            self.constraints.tickets.add_ban(rsc, constraint.clone());
         }
     }
 }
