@@ -36,19 +36,25 @@ impl Location {
         let container = cluster.guest_container(node).filter(|_| {
             cluster.verdict.is_planned
                 && cluster.is_bundle_node(node)
-                && self.is_about_hosts(cluster, clone, node)
+                && self.is_about_hosts(cluster, clone)
         });
         let host = container.and_then(|rsc| cluster.location(rsc, LocationKind::Assigned));
         self.score_on(host.unwrap_or(node))
     }
 
-    /// [SCHED-82] Whether the location is about the hosts of a bundle's replicas. It then matches
-    /// another kind of node, and treats all replicas like the one on `node`.
-    fn is_about_hosts(&self, cluster: &Cluster, clone: RscIdx, node: NodeIdx) -> bool {
-        let score = self.score_on(node);
-        let replicas = replicas(cluster, cluster.outermost(clone));
-        self.nodes.iter().any(|(other, _)| !cluster.is_bundle_node(*other))
-            && replicas.iter().filter_map(|it| it.node).all(|it| self.score_on(it) == score)
+    /// [SCHED-82] Whether the location is about the hosts of a bundle's replicas. It then names a
+    /// host, or its rule distinguishes between the hosts but not between the replicas.
+    fn is_about_hosts(&self, cluster: &Cluster, clone: RscIdx) -> bool {
+        if !self.source.is_some_and(|source| cluster.document.node(source).is("rule")) {
+            return self.nodes.iter().all(|(named, _)| !cluster.is_bundle_node(*named));
+        }
+        let is_uniform = |nodes: &[NodeIdx]| {
+            nodes.windows(2).all(|pair| self.score_on(pair[0]) == self.score_on(pair[1]))
+        };
+        let (mut hosts, replicas) =
+            (cluster.node_order.clone(), replicas(cluster, cluster.outermost(clone)));
+        hosts.retain(|node| !cluster.is_bundle_node(*node));
+        !is_uniform(&hosts) && is_uniform(&Vec::from_iter(replicas.iter().filter_map(|it| it.node)))
     }
 
     /// Upstream builds a rule's node list in reverse, so the last entry wins.

@@ -211,6 +211,35 @@ fn a_rule_that_matches_all_replicas_applies_to_their_hosts() {
     assert_eq!(all_but("db-1"), [switchover, switchover]);
 }
 
+/// [SCHED-82]
+#[test]
+fn a_rule_that_matches_all_hosts_applies_to_the_bundle_nodes() {
+    let rule = "<rsc_location id='l' rsc='db'><rule id='r' role='Promoted' score='-INFINITY'>\
+        <expression id='e' attribute='#kind' operation='ne' value='container'/></rule></rsc_location>";
+    assert_eq!(changes_of_p(|| resized(2).constraint(rule))[1], [""; 0]);
+}
+
+/// [SCHED-83]
+#[test]
+fn interleaving_does_not_pair_a_bundle_with_its_own_clone() {
+    let meta = "<bundle id='db'><meta_attributes id='m'>\
+        <nvpair id='i' name='interleave' value='true'/></meta_attributes>";
+    let interleaved = || {
+        let small =
+            without_probes(2).resource(&bundle("podman", 2, 1).replace("<bundle id='db'>", meta));
+        with_replica(with_replica(small, 1, RUNNING), 0, RUNNING)
+    };
+    assert_eq!(changes_of_p(interleaved)[1], [""; 0]);
+    assert_eq!(changes_of_p(|| after_stopping_prerequisite(interleaved()))[1], ["p_demote_0 db-0"]);
+}
+
+/// Orders the bundle's promotion after `v`, which must stop.
+fn after_stopping_prerequisite(small: TestCluster) -> TestCluster {
+    small.primitive("v", &[("target-role", "Stopped")], "").ran(0, "v", "start", 0).constraint(
+        "<rsc_order id='o' first='v' first-action='start' then='db' then-action='promote'/>",
+    )
+}
+
 /// [SCHED-83]
 #[test]
 fn a_missing_ticket_demotes_or_stops_the_primitive() {
@@ -225,12 +254,7 @@ fn a_missing_ticket_demotes_or_stops_the_primitive() {
 /// [SCHED-83]
 #[test]
 fn a_replica_is_not_promoted_without_its_prerequisite() {
-    let small = || {
-        let small = resized(2).primitive("v", &[("target-role", "Stopped")], "");
-        small.ran(0, "v", "start", 0).constraint(
-            "<rsc_order id='o' first='v' first-action='start' then='db' then-action='promote'/>",
-        )
-    };
+    let small = || after_stopping_prerequisite(resized(2));
     assert_eq!(changes_of_p(small)[1], ["p_demote_0 db-0"]);
     let answer = text(&small().status(PLANNED), "p:0").remove(0);
     assert!(answer.contains("it is ordered after the start of v"), "{answer}");
