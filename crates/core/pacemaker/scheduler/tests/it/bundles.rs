@@ -296,3 +296,17 @@ fn add_host_selects_whether_a_container_gets_host_entries() {
     };
     assert_eq!([has_entries("true"), has_entries("false")], [[true, false], [false, false]]);
 }
+
+/// [SCHED-85]
+#[test]
+fn a_ticket_applies_to_a_primitive_without_history() {
+    let clone = collective("clone", "c", &[], &primitive("p", &[], ""));
+    for resource in [bundle("podman", 1, 1), clone] {
+        let starts = |status| {
+            let small = without_probes(1).resource(&resource).status(status);
+            let actions = small.constraint("<rsc_ticket id='t' ticket='T' rsc='p'/>").actions();
+            actions.iter().any(|it| it.starts_with("p:0_start_0"))
+        };
+        assert_eq!([starts(""), starts(PLANNED)], [true, false], "{resource}");
+    }
+}

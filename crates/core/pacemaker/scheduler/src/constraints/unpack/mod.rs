@@ -161,7 +161,13 @@ impl ConstraintUnpacker<'_> {
     /// Looks up a resource that a constraint names. The history name of an instance resolves to its
     /// clone.
     fn find_resource(&self, name: &str) -> Option<RscIdx> {
-        let rsc = self.cluster.find(name)?;
+        // [SCHED-85] An anonymous instance gets its history name only once it has been probed.
+        let unprobed = || {
+            let instance = self.cluster.find(&format!("{name}:0"))?;
+            let is_anonymous = self.cluster.is_anonymous_clone(self.cluster.uber_parent(instance));
+            (is_anonymous && self.cluster.verdict.is_planned).then_some(instance)
+        };
+        let rsc = self.cluster.find(name).or_else(unprobed)?;
         Some(if &*self.cluster[rsc].id == name { rsc } else { self.cluster.uber_parent(rsc) })
     }
 
