@@ -1,4 +1,4 @@
-//! `crm_resource` with the promoted role of a bundle.
+//! `crm_resource` with the primitive and the promoted role of a bundle.
 
 use crate::beside::{Sandbox, Side, words};
 
@@ -47,4 +47,18 @@ fn the_promoted_role_moves_between_the_hosts() {
             assert!(location.contains(&format!("{name}=\"{value}\"")), "{line}: {location}");
         }
     }
+}
+
+#[test]
+fn a_ban_of_the_primitive_needs_a_bundle_node() {
+    let sandbox = promotable_bundle();
+    for line in ["--ban -r p -N n1", "--move -r p -N n2", "--ban -r p --promoted -N n1"] {
+        let result = sandbox.run("crm_resource", &words(line), "");
+        assert_eq!(result.code, Some(64), "{line}: {result:?}");
+        assert!(result.err.contains("Use --resource db instead."), "{line}: {result:?}");
+    }
+    let locations = || sandbox.run("cibadmin", &words("-Q -A //rsc_location"), "").out;
+    assert_eq!(locations(), "");
+    assert_eq!(sandbox.run("crm_resource", &words("--ban -r p -N db-0"), "").code, Some(0));
+    assert!(locations().contains("cli-ban-p-on-db-0"));
 }

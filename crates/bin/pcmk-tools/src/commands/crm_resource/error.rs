@@ -66,6 +66,13 @@ pub(super) enum UsageError {
          and the --promoted option."
     )]
     NoSinglePromotedNode { resource: String, active: usize, promoted: usize },
+    /// `--move` or `--ban` names the primitive of a bundle, and a node that is not a bundle node.
+    #[error(
+        "Resource '{resource}' not moved: it runs in the containers of bundle '{bundle}', so a \
+         constraint for {node} would have no effect.\n\
+         Use --resource {bundle} instead."
+    )]
+    BundledPrimitive { resource: String, bundle: String, node: String },
 }
 
 /// Why a command failed.

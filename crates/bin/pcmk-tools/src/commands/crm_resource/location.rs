@@ -40,7 +40,10 @@ pub(super) fn relocate(
 ) -> Result<(), CommandError> {
     match session.node {
         None => ban_current(session, name, args, output),
-        Some(node) => move_to(session, name, args, node, output),
+        Some(node) => {
+            reject_bundled_primitive(session, name, node)?;
+            move_to(session, name, args, node, output)
+        }
     }
 }
 
@@ -52,8 +55,26 @@ pub(super) fn ban(
     output: &mut Output,
 ) -> Result<(), CommandError> {
     let Some(node) = session.node else { return ban_current(session, name, args, output) };
+    reject_bundled_primitive(session, name, node)?;
     let host = session.cluster[node].name.to_string();
     ban_from(session, args, (name, &host), args.promoted, output)
+}
+
+/// A bundle's primitive runs only on bundle nodes, so its scores for other nodes are ignored.
+fn reject_bundled_primitive(
+    session: &Session,
+    name: &str,
+    node: NodeIdx,
+) -> Result<(), CommandError> {
+    let (cluster, rsc) = (&session.cluster, session.resource()?);
+    let bundle = cluster.outermost(rsc);
+    let inner = cluster.bundled_resource(bundle);
+    let is_primitive = inner.is_some_and(|clone| rsc == clone || cluster.is_inside(rsc, clone));
+    if !is_primitive || cluster.is_bundle_node(node) {
+        return Ok(());
+    }
+    let (bundle, node) = (cluster[bundle].id.to_string(), cluster[node].name.to_string());
+    Err(UsageError::BundledPrimitive { resource: name.into(), bundle, node }.into())
 }
 
 /// Bans a resource from the only node on which it is active, or else on which it is promoted.
