@@ -112,6 +112,9 @@ pub enum Event {
     Services {
         nodes: Vec<NodeServices>,
         fence_devices: Vec<String>,
+        /// The IDs of all bundles, if the event's source knows the configuration.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        bundles: Option<Vec<String>>,
     },
     /// The scheduler has planned changes.
     Decision(Decision),

@@ -14,26 +14,33 @@ const MAX_EVENTS_BETWEEN: u64 = 1000;
 pub(crate) struct ServiceSnapshots {
     /// The membership ID and the online nodes at the last snapshot.
     membership: Option<(u64, Vec<String>)>,
+    /// The IDs of the bundles at the last snapshot.
+    bundles: Vec<String>,
     /// The number of events before the last snapshot.
     event_count: u64,
 }
 
 impl ServiceSnapshots {
-    /// Records a snapshot of a scheduler input if a node has joined or left since the last one.
+    /// Records a snapshot of a scheduler input if the nodes or the bundles have changed since the last one.
     pub(crate) fn on_input(&mut self, rt: &mut Runtime, membership_id: u64, cib: NodeRef<'_>) {
         let online = cib_status::nodes(cib).filter(|node| is_online(*node));
         let membership = Some((membership_id, online.map(|it| it.name().to_owned()).collect()));
+        let resources = cib.child("configuration").and_then(|it| it.child("resources"));
+        let bundles =
+            resources.into_iter().flat_map(NodeRef::elements).filter(|it| it.is("bundle"));
+        let bundles: Vec<String> = bundles.filter_map(NodeRef::xml_id).map(String::from).collect();
         let is_recent = rt.journal_count() < self.event_count + MAX_EVENTS_BETWEEN;
-        if membership == self.membership && is_recent {
+        if membership == self.membership && bundles == self.bundles && is_recent {
             return;
         }
-        *self = Self { membership, event_count: rt.journal_count() };
+        *self = Self { membership, bundles: bundles.clone(), event_count: rt.journal_count() };
         let configuration = cib.child("configuration").into_iter().flat_map(NodeRef::descendants);
         let devices =
             configuration.filter(|it| it.is("primitive") && it.attr("class") == Some("stonith"));
         rt.journal(&Event::Services {
             nodes: cib_status::nodes(cib).map(services_of).collect(),
             fence_devices: devices.filter_map(NodeRef::xml_id).map(String::from).collect(),
+            bundles: Some(bundles),
         });
     }
 }

@@ -13,7 +13,8 @@ impl LocalResources {
         if (op.action == Task::Start || op.is_probe())
             && agent.class.eq_ignore_ascii_case("stonith")
         {
-            let event = Event::Services { nodes: Vec::new(), fence_devices: vec![op.rsc.clone()] };
+            let fence_devices = vec![op.rsc.clone()];
+            let event = Event::Services { nodes: Vec::new(), fence_devices, bundles: None };
             self.out.push_back(Output::Journal(Box::new(event)));
         }
         if op.action != Task::Monitor && Action::is_recorded(&op.action) {

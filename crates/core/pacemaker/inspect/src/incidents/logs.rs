@@ -103,6 +103,10 @@ fn planned_change(summary: String) -> Option<Vec<Event>> {
     };
     let changes = vec![PlannedChange { resource, summary }];
     let decision = Event::Decision(Decision { changes, ..Decision::default() });
-    let source = source.map(|it| Event::Services { nodes: vec![it], fence_devices: Vec::new() });
+    let source = source.map(|it| Event::Services {
+        nodes: vec![it],
+        fence_devices: Vec::new(),
+        bundles: None,
+    });
     Some(source.into_iter().chain([decision]).collect())
 }

@@ -109,6 +109,8 @@ pub(super) struct Services {
     services: BTreeMap<ServiceId, Service>,
     outages: Vec<Outage>,
     fence_devices: BTreeSet<String>,
+    /// The bundles that any DC has listed. Logs have no such list, so only the IDs show a bundle there.
+    bundles: Option<BTreeSet<String>>,
     lost_nodes: BTreeSet<String>,
     coverage: Coverage,
     /// When a DC last listed the active resources.
@@ -137,7 +139,10 @@ impl Services {
             };
             match event {
                 Event::NodeState { node, is_member: false, .. } => _ = departed.insert(node),
-                Event::Services { nodes, fence_devices } => {
+                Event::Services { nodes, fence_devices, bundles } => {
+                    if let Some(bundles) = bundles {
+                        this.bundles.get_or_insert_default().extend(bundles.iter().cloned());
+                    }
                     this.fence_devices.extend(fence_devices.iter().cloned());
                     for it in nodes.iter().filter(|it| it.is_online || departed.contains(&it.node))
                     {
@@ -332,7 +337,8 @@ impl Services {
 
     /// If a resource is a part of a bundle, the nodes on which a container of that bundle runs.
     fn replica_hosts<'a>(&'a self, id: &'a str) -> impl Iterator<Item = &'a str> {
-        let containers = bundle_of_part(id).into_iter().flat_map(|bundle| {
+        let exists = |bundle: &&str| self.bundles.as_ref().is_none_or(|all| all.contains(*bundle));
+        let containers = bundle_of_part(id).filter(exists).into_iter().flat_map(|bundle| {
             let all = self.services.range((bundle.to_owned(), false)..);
             let related = all.take_while(move |((id, _), _)| id.starts_with(bundle));
             related

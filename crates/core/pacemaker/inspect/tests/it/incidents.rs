@@ -151,7 +151,11 @@ fn a_start_that_a_full_disk_may_have_hidden_leaves_the_state_unknown() {
             let started = started.iter().map(ToString::to_string).collect();
             let node =
                 NodeServices { node: "n2".into(), is_online: true, started, promoted: vec![] };
-            journals.add(160, "n2", Event::Services { nodes: vec![node], fence_devices: vec![] });
+            journals.add(
+                160,
+                "n2",
+                Event::Services { nodes: vec![node], fence_devices: vec![], bundles: None },
+            );
         };
         assert_eq!(state(150_000, &lists), expected);
     }
@@ -410,6 +414,20 @@ fn a_bundle_is_down_only_without_any_replica() {
         journals.loses(105, "n1", "n2", true);
         journals.fences(105, "n2", true);
         assert_eq!(journals.only_incident().services.len(), down, "{other_host}");
+    }
+}
+
+#[test]
+fn a_resource_is_a_replica_only_if_its_bundle_exists() {
+    for (bundles, down) in [(vec!["db".to_owned()], 0), (vec![], 1)] {
+        let mut journals = Journals::default();
+        let bundles = Some(bundles);
+        journals.add(0, "n1", Event::Services { nodes: vec![], fence_devices: vec![], bundles });
+        journals.action_on("db-podman-0", 1, "n2", "start", ocf::OK);
+        journals.action_on("db-podman-1", 1, "n1", "start", ocf::OK);
+        journals.loses(105, "n1", "n2", true);
+        journals.fences(105, "n2", true);
+        assert_eq!(journals.only_incident().services.len(), down);
     }
 }
 
