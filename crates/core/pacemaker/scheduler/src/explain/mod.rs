@@ -5,6 +5,7 @@
 //! ([`sched_model::reasons`]). Nothing is calculated again. `summary` turns them into text for
 //! administrators, and `trace` follows them to their root causes.
 
+mod loops;
 mod migration;
 mod obstacles;
 mod promotion;

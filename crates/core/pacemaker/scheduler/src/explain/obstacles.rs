@@ -1,7 +1,6 @@
 //! Finds and describes the causes that keep a resource off nodes, or keep an action from running.
 
-use std::collections::btree_map::Entry;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use pcmk_types::Task;
 use pcmk_types::score::INFINITY;
@@ -251,50 +250,6 @@ impl Plan {
             }
         }
         None
-    }
-
-    /// The cause for a start that waits for itself through the actions of other resources. The
-    /// scheduler does not notice such a loop, and the transition never gets past it.
-    pub(super) fn ordering_loop(&self, rsc: RscIdx, start: ActionIdx) -> Option<Cause> {
-        if !self.diagnostics.has_loop.get_or_init(|| self.has_ordering_loop()) {
-            return None;
-        }
-        // Maps each action that the start waits for to the one through which it was reached.
-        let mut waiter: BTreeMap<ActionIdx, ActionIdx> = BTreeMap::new();
-        let mut next = vec![start];
-        while let Some(then) = next.pop() {
-            for related in self.actions[then].before.iter().filter(|related| related.in_graph) {
-                if let Entry::Vacant(entry) = waiter.entry(related.action) {
-                    entry.insert(then);
-                    next.push(related.action);
-                }
-            }
-        }
-        let first = waiter.get(&start).copied();
-        let cycle = std::iter::successors(first, |idx| waiter.get(idx).copied());
-        let mut cycle = cycle.take_while(|idx| *idx != start);
-        let (idx, other) = cycle.find_map(|idx| Some((idx, self.foreign_action(rsc, idx)?)))?;
-        let text = format!("its start and {other} wait for each other in an ordering loop");
-        let remedy = "Remove or reverse an order constraint in the loop.";
-        Some(Cause::new("order", text).depending_on(self.actions[idx].rsc).with_remedy(remedy))
-    }
-
-    /// Whether any action remains after those that nothing waits for are removed one by one.
-    fn has_ordering_loop(&self) -> bool {
-        let inputs = |idx: ActionIdx| self.actions[idx].before.iter().filter(|it| it.in_graph);
-        let mut waiters = vec![0_usize; self.actions.len()];
-        for input in self.actions.latest_first().flat_map(inputs) {
-            waiters[input.action.index()] += 1;
-        }
-        let mut free: Vec<ActionIdx> =
-            self.actions.latest_first().filter(|idx| waiters[idx.index()] == 0).collect();
-        while let Some(idx) = free.pop() {
-            for input in inputs(idx) {
-                waiters[input.action.index()] -= 1;
-                free.extend((waiters[input.action.index()] == 0).then_some(input.action));
-            }
-        }
-        waiters.iter().any(|count| *count > 0)
     }
 
     /// Describes an action in words if it is a fencing, or changes the state of a resource other

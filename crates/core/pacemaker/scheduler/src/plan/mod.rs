@@ -5,6 +5,7 @@ mod dot;
 mod reach;
 
 use std::cell::OnceCell;
+use std::collections::BTreeSet;
 use std::ops::{Deref, DerefMut};
 
 use cib_status::Hold;
@@ -43,8 +44,8 @@ pub(crate) struct Diagnostics {
     pub(crate) unpaired: Vec<BlockedAssignment>,
     /// The actions that were left out of the graph because one of their inputs is not in it.
     pub(crate) dropped: Vec<ActionIdx>,
-    /// Whether the graph has an ordering loop. Only an explanation computes this.
-    pub(crate) has_loop: OnceCell<bool>,
+    /// The actions that are in an ordering loop or wait for one. Only an explanation computes this.
+    pub(crate) deadlocked: OnceCell<BTreeSet<ActionIdx>>,
 }
 
 impl Deref for Plan {

@@ -399,6 +399,13 @@ fn order_constraints_that_form_a_loop() {
          other in an ordering loop."
     );
     assert_eq!(lines[lines.len() - 1], "Remove or reverse an order constraint in the loop.");
+    let small =
+        small.primitive("ip", &[], "").constraint(r#"<rsc_order id="o3" first="web" then="ip"/>"#);
+    assert_eq!(
+        text(&small, "ip")[0],
+        "ip is stopped and cannot start on one: it waits for an ordering loop in the actions of db \
+         and web."
+    );
 }
 
 #[test]
