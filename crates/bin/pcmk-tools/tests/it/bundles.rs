@@ -38,6 +38,8 @@ fn the_promoted_role_moves_between_the_hosts() {
     for (line, node, score) in [
         ("--move -r db --promoted -N n2", "n2", "INFINITY"),
         ("--ban -r db --promoted", "n1", "-INFINITY"),
+        ("--ban -r p --promoted -N n1", "n1", "-INFINITY"),
+        ("--move -r p --promoted -N n2", "n2", "INFINITY"),
     ] {
         let sandbox = promotable_bundle();
         let result = sandbox.run("crm_resource", &words(line), "");
@@ -52,7 +54,7 @@ fn the_promoted_role_moves_between_the_hosts() {
 #[test]
 fn a_ban_of_the_primitive_needs_a_bundle_node() {
     let sandbox = promotable_bundle();
-    for line in ["--ban -r p -N n1", "--move -r p -N n2", "--ban -r p --promoted -N n1"] {
+    for line in ["--ban -r p -N n1", "--move -r p -N n2"] {
         let result = sandbox.run("crm_resource", &words(line), "");
         assert_eq!(result.code, Some(64), "{line}: {result:?}");
         assert!(result.err.contains("Use --resource db instead."), "{line}: {result:?}");

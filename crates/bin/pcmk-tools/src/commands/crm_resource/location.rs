@@ -41,7 +41,7 @@ pub(super) fn relocate(
     match session.node {
         None => ban_current(session, name, args, output),
         Some(node) => {
-            reject_bundled_primitive(session, name, node)?;
+            reject_bundled_primitive(session, name, args, node)?;
             move_to(session, name, args, node, output)
         }
     }
@@ -55,22 +55,25 @@ pub(super) fn ban(
     output: &mut Output,
 ) -> Result<(), CommandError> {
     let Some(node) = session.node else { return ban_current(session, name, args, output) };
-    reject_bundled_primitive(session, name, node)?;
+    reject_bundled_primitive(session, name, args, node)?;
     let host = session.cluster[node].name.to_string();
     ban_from(session, args, (name, &host), args.promoted, output)
 }
 
-/// A bundle's primitive runs only on bundle nodes, so its scores for other nodes are ignored.
+/// A bundle's primitive runs only on bundle nodes, so its scores for other nodes are ignored. Only
+/// those for its promoted role apply to the hosts (SCHED-82).
 fn reject_bundled_primitive(
     session: &Session,
     name: &str,
+    args: &Args,
     node: NodeIdx,
 ) -> Result<(), CommandError> {
     let (cluster, rsc) = (&session.cluster, session.resource()?);
     let bundle = cluster.outermost(rsc);
     let inner = cluster.bundled_resource(bundle);
     let is_primitive = inner.is_some_and(|clone| rsc == clone || cluster.is_inside(rsc, clone));
-    if !is_primitive || cluster.is_bundle_node(node) {
+    let is_for_promotion = args.promoted && promoted_nodes(cluster, bundle).is_some();
+    if !is_primitive || is_for_promotion || cluster.is_bundle_node(node) {
         return Ok(());
     }
     let (bundle, node) = (cluster[bundle].id.to_string(), cluster[node].name.to_string());
