@@ -166,6 +166,21 @@ impl Ledger {
         has_peer
     }
 
+    /// [CLAIM-16] Makes each anonymous instance that has a peer on a fenced node wait for a
+    /// post-stop. Returns whether there is such an instance.
+    pub fn on_node_fenced(&mut self, node: &str) -> bool {
+        let mut has_peer = false;
+        // A node's name does not show which instance of a unique clone, such as `db:1`, has run there.
+        for (_, claim) in self.claims.iter_mut().filter(|(rsc, _)| !rsc.contains(':')) {
+            if let Some(peer) = claim.peers.iter().find(|it| it.eq_ignore_ascii_case(node)).cloned()
+            {
+                claim.await_notification(&Task::Stop, [&*peer]);
+                has_peer = true;
+            }
+        }
+        has_peer
+    }
+
     /// Removes a claim, because the resource has stopped, the node was fenced, or the cluster no
     /// longer manages the resource.
     pub fn release(&mut self, rsc: &str) {

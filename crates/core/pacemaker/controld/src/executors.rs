@@ -156,6 +156,19 @@ impl Executors {
         self.fenced.insert(name.to_ascii_lowercase(), false);
     }
 
+    /// [CLAIM-16] Makes the clone instances here wait for the post-stop of a fenced node's
+    /// instances. If the DC has scheduled the fencing, its transition sends that, and a report would
+    /// only abort it.
+    pub(crate) fn await_post_stop(&mut self, fenced: &str, is_scheduled: bool) {
+        for (node, resources) in self.connected() {
+            let is_owed =
+                !node.eq_ignore_ascii_case(fenced) && resources.claims.on_node_fenced(fenced);
+            if is_owed && !is_scheduled {
+                resources.report_owed_notifications();
+            }
+        }
+    }
+
     /// Records that a node's controller has joined or left the group. Only the DC sees a node's
     /// join, so the other nodes forget a fencing once the first controller after it has left again.
     pub(crate) fn note_controller(&mut self, name: &str, is_online: bool) {

@@ -147,3 +147,18 @@ fn every_mutant_is_found() {
         assert!(is_found, "{name} survives");
     }
 }
+
+/// [CLAIM-16]
+#[test]
+fn only_anonymous_instances_with_a_peer_on_a_fenced_node_await_a_post_stop() {
+    let agent = Agent { class: "ocf".into(), provider: Some("p".into()), name: "db".into() };
+    let mut ledger = Ledger::default();
+    for (rsc, peer) in [("db", "n2"), ("ip:0", "n2"), ("web", "n3")] {
+        let claim = Claim::new(agent.clone(), Parameters::new());
+        ledger.restore(rsc.into(), Claim { peers: [peer.to_owned()].into(), ..claim });
+    }
+    assert!(!ledger.on_node_fenced("n4"));
+    assert!(ledger.on_node_fenced("N2"));
+    let awaited = |rsc| ledger.get(rsc).unwrap().awaited_notifications.get(&Task::Stop).cloned();
+    assert_eq!(["db", "ip:0", "web"].map(awaited), [Some("n2".to_owned()), None, None]);
+}

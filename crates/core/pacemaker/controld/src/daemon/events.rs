@@ -286,6 +286,8 @@ impl Controller {
                 self.fencing().on_notification(&notification);
                 if notification.result.is_ok() && notification.action != "on" {
                     self.remote().on_fenced(&notification.target);
+                    let is_scheduled = self.fencing().is_scheduled_by_dc(&notification);
+                    self.executors.await_post_stop(&notification.target, is_scheduled);
                 }
             }
         }

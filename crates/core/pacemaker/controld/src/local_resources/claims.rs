@@ -39,10 +39,12 @@ impl LocalResources {
     pub(crate) fn adopt_claims(&mut self, claims: Ledger) {
         self.claims = claims;
         self.reported_notifications = self.awaited_notifications().collect();
-        // [CLAIM-13] Only that host knew whether it has reported a returned peer.
-        let clones = self.claims.iter().filter(|(_, claim)| !claim.peers.is_empty());
-        self.reported_notifications
-            .extend(clones.map(|(rsc, _)| ((rsc.to_owned(), Task::Stopped), String::new())));
+        // [CLAIM-13, CLAIM-16] Only that host knew whether it has reported a returned or fenced peer.
+        for (rsc, _) in self.claims.iter().filter(|(_, claim)| !claim.peers.is_empty()) {
+            for task in [Task::Stopped, Task::Stop] {
+                self.reported_notifications.entry((rsc.to_owned(), task)).or_default();
+            }
+        }
     }
 
     /// [CLAIM-7] Releases the unverified claims of a node that was fenced, because they predate the

@@ -7,7 +7,7 @@ use sansio::{Mono, mutant};
 use super::Fencing;
 use crate::dc::transition::Abort;
 use crate::executors::Executors;
-use crate::links::fencer::FenceNotification;
+use crate::links::fencer::{CLIENT_NAME, FenceNotification};
 use crate::nodes::JoinPhase;
 use crate::runtime::{Exit, Runtime};
 
@@ -43,6 +43,13 @@ impl Fencing<'_> {
             self.state.clear_failures(target);
         }
         is_earlier
+    }
+
+    /// Whether the current DC has requested a fencing, and is not its target.
+    pub(crate) fn is_scheduled_by_dc(&self, event: &FenceNotification) -> bool {
+        event.client.starts_with(CLIENT_NAME)
+            && self.fsm.dc_is(&event.origin)
+            && !self.fsm.dc_is(&event.target)
     }
 
     /// [CTRL-26] A node that learns of its own fencing stops. [CTRL-29] Only a success marks
