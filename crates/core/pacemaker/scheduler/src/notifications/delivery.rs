@@ -66,6 +66,7 @@ fn has_owed_stop(cluster: &Cluster, events: &TaskNotifications) -> bool {
 
 /// Notifies an active instance of a stop or demotion. An instance that stops gets no post-stop
 /// notification, and an instance whose stop is implied by fencing gets no notification at all.
+/// [MIGRATE-6] An instance that migrates gets the post-stop on its target.
 fn notify_active_instance(
     cluster: &mut Cluster,
     rsc: RscIdx,
@@ -82,8 +83,20 @@ fn notify_active_instance(
         let stays = stop.is_none_or(|stop| cluster.actions[stop].is(ActionFlags::OPTIONAL));
         if events.task == Task::Demote || stays {
             post_notify_instance(cluster, rsc, node, events, env);
+        } else if let Some(target) = migration_target(cluster, rsc) {
+            // The post-stop of a fencing does not wait for the migration.
+            if events.pre.is_some() && cluster.verdict.is_planned {
+                post_notify_instance(cluster, rsc, target, events, env);
+            }
         }
     }
+}
+
+/// The node to which an instance migrates in this transition.
+fn migration_target(cluster: &Cluster, rsc: RscIdx) -> Option<NodeIdx> {
+    let target = cluster[rsc].assigned_node();
+    let start = &cluster.actions[cluster.latest_action(rsc, &Task::Start, target)?];
+    target.filter(|_| start.is(ActionFlags::MIGRATABLE) && start.is(ActionFlags::RUNNABLE))
 }
 
 /// Notifies an instance of a start or promotion on its assigned node. An instance that starts gets

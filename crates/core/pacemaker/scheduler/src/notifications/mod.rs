@@ -291,7 +291,7 @@ fn create_pseudo_action(
 
 /// [SCHED-56] Orders the post-start notifications of a cloned group directly after the members'
 /// starts. The usual input, the clone's `running` pseudo-action, is unrunnable if all of its groups
-/// start only in part.
+/// start only in part, and never fires if a member's start fails.
 fn post_after_member_starts(
     cluster: &mut Cluster,
     clone: RscIdx,
@@ -308,7 +308,8 @@ fn post_after_member_starts(
         cluster.actions.order(start, begin, OrderingFlags::ORDERED);
     }
     for idx in 0..cluster.actions[begin].before.len() {
-        if !cluster.actions[cluster.actions[begin].before[idx].action].is(ActionFlags::RUNNABLE) {
+        let input = &cluster.actions[cluster.actions[begin].before[idx].action];
+        if input.task == Task::Running || !input.is(ActionFlags::RUNNABLE) {
             cluster.actions[begin].before[idx].relation = OrderingFlags::empty();
         }
     }

@@ -76,6 +76,20 @@ fn a_promoted_instance_is_demoted_before_it_migrates() {
     assert_sequence(&small.status(PLANNED), &sequence);
 }
 
+/// [MIGRATE-6]
+#[test]
+fn a_migrating_instance_gets_the_post_stop_on_its_target() {
+    let meta = [("clone-max", "1"), ("notify", "true")];
+    let small = cluster(2)
+        .resource(&clone("vms", &meta, &primitive("vm", &[MIGRATABLE], "")))
+        .constraint(&ban("vms", "one"))
+        .ran(0, "vm", "start", 0);
+    assert!(!does(&small, "vm_post_notify_stop_0"), "{:?}", small.actions());
+    let small = small.status(PLANNED);
+    assert!(does(&small, "vm_post_notify_stop_0 two"), "{:?}", small.actions());
+    assert_sequence(&small, &["vm_migrate_from_0", "vm_stop_0", "vm_post_notify_stop_0"]);
+}
+
 #[test]
 fn an_anonymous_instance_does_not_migrate_twice() {
     let vms = clone("vms", &[("clone-max", "1")], &primitive("vm", &[MIGRATABLE], ""));

@@ -222,3 +222,38 @@ fn only_a_mandatory_order_stops_a_migration_after_a_start_that_cannot_run() {
     }
     assert_eq!(changes("Mandatory"), ["vm_stop_0 one"]);
 }
+
+/// The cloned group of `a` and `b` on one node.
+fn cloned_pair(meta: &[(&str, &str)]) -> TestCluster {
+    let members = primitive("a", &[], "") + &primitive("b", &[], "");
+    let clone = collective("clone", "pairs", meta, &collective("group", "pair", &[], &members));
+    without_probes(1).resource(&clone).status(PLANNED)
+}
+
+/// [SCHED-86]
+#[test]
+fn an_order_within_a_cloned_group_forms_no_loop() {
+    let set = |id: &str, members: &str| format!("<resource_set id='{id}'>{members}</resource_set>");
+    let (a, b) = ("<resource_ref id='a'/>", "<resource_ref id='b'/>");
+    for order in [
+        "<rsc_order id='o' first='a' then='b'/>".to_owned(),
+        format!("<rsc_order id='o'>{}</rsc_order>", set("s", &format!("{a}{b}"))),
+        format!("<rsc_order id='o'>{}{}</rsc_order>", set("s", a), set("t", b)),
+    ] {
+        for meta in [&[][..], &[("clone-min", "1")], &[("interleave", "true")]] {
+            let small = || cloned_pair(meta).constraint(&order);
+            assert_sequence(&small(), &["a:0_start_0", "b:0_start_0"]);
+            let banned = small().constraint(&location("pairs", "one", "-INFINITY"));
+            let running = banned.ran(0, "a", "start", 0).ran(0, "b", "start", 0);
+            assert_sequence(&running, &["b_stop_0", "a_stop_0"]);
+        }
+    }
+}
+
+/// [SCHED-56] That pseudo-action never fires if a member's start fails.
+#[test]
+fn the_post_start_of_a_cloned_group_does_not_wait_for_its_completion() {
+    let small = cloned_pair(&[("notify", "true")]);
+    assert_sequence(&small, &["b:0_start_0", "a:0_post_notify_start_0"]);
+    assert!(!is_sequence(&small, &["pair:0_running_0", "a:0_post_notify_start_0"]));
+}

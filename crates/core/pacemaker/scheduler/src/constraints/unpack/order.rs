@@ -207,11 +207,12 @@ impl ConstraintUnpacker<'_> {
         let waits_for_all = matches!(first_task, Task::Stop | Task::Demote)
             && !mutant::active("SCHED-20/remove")
             && !mutant::active("SCHED-20/weaken");
-        if minimum > 0 && !waits_for_all {
+        let is_self_order = self.is_self_order((first, first_task), (then, then_task));
+        if minimum > 0 && !waits_for_all && !is_self_order {
             let id = xml.attr("id").unwrap_or_default();
             self.order_after_minimum(id, (first, first_task), (then, then_task), relation, minimum);
         } else {
-            self.order_tasks(first, first_task.clone(), then, then_task.clone(), relation);
+            self.order_forward((first, first_task), (then, then_task), relation);
         }
         let inverses = (inverse_task(first_task), inverse_task(then_task));
         if direction == Symmetry::Symmetric && (inverses.0.is_none() || inverses.1.is_none()) {
@@ -334,12 +335,12 @@ impl ConstraintUnpacker<'_> {
         if kind == OrderKind::Serialize {
             for (idx, first) in members.iter().enumerate() {
                 for then in &members[idx + 1..] {
-                    self.order_tasks(*first, task.clone(), *then, task.clone(), relation);
+                    self.order_forward((*first, &task), (*then, &task), relation);
                 }
             }
         } else if is_sequential {
             for pair in members.windows(2) {
-                self.order_tasks(pair[0], task.clone(), pair[1], task.clone(), relation);
+                self.order_forward((pair[0], &task), (pair[1], &task), relation);
             }
         }
         if direction == Symmetry::Asymmetric {
@@ -413,11 +414,34 @@ impl ConstraintUnpacker<'_> {
                 if is_dependency {
                     self.order_inverse((first, task1.clone()), (*then, task2.clone()), relation);
                 } else {
-                    self.order_tasks(first, task1.clone(), *then, task2.clone(), relation);
+                    self.order_forward((first, &task1), (*then, &task2), relation);
                 }
             }
         }
         Some(())
+    }
+
+    /// [SCHED-86] Whether both sides are the same action, as when they name members of one cloned
+    /// group. That action would wait for itself.
+    fn is_self_order(&self, first: (RscIdx, &Task), then: (RscIdx, &Task)) -> bool {
+        first == then && self.cluster.verdict.is_planned
+    }
+
+    fn order_forward(
+        &mut self,
+        first: (RscIdx, &Task),
+        then: (RscIdx, &Task),
+        relation: OrderingFlags,
+    ) {
+        if self.is_self_order(first, then) {
+            let text = format!(
+                "Ignoring an order whose sides both refer to {}. The members of a cloned group \
+                 start in the order in which the group lists them",
+                self.cluster[first.0].id
+            );
+            return self.cluster.reports.tolerated_warning("unpack_order", text);
+        }
+        self.order_tasks(first.0, first.1.clone(), then.0, then.1.clone(), relation);
     }
 
     fn order_inverse(
@@ -426,6 +450,9 @@ impl ConstraintUnpacker<'_> {
         then: (RscIdx, Task),
         relation: OrderingFlags,
     ) {
+        if self.is_self_order((first.0, &first.1), (then.0, &then.1)) {
+            return;
+        }
         let (first, then) =
             (Endpoint::of_task(first.0, first.1), Endpoint::of_task(then.0, then.1));
         self.constraints.orderings.add_inverse(self.cluster, first, then, relation);

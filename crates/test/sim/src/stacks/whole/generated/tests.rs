@@ -314,9 +314,26 @@ fn a_new_dc_cancels_a_monitor_that_has_only_a_failure_entry() {
     assert_eq!(found, Some(Checker::Membership));
 }
 
+/// [CLAIM-16]
+#[test]
+fn the_peers_of_a_fenced_instance_get_one_post_stop() {
+    let other = Target::Node(Node(3));
+    for action in [Action::Fence(Target::Dc), Action::Fence(other.clone()), Action::PowerOff(other)]
+    {
+        let mut case = case(std::slice::from_ref(&action));
+        set_meta(&mut case.config, 2, "notify", "true");
+        let mut driver = Driver::new(&case, &case.config, TraceRetention::Hash);
+        assert!(driver.run(&case).is_ok(), "{action:?}");
+        let while_down = driver.story.iter().skip_while(|it| !it.ends_with("loses power"));
+        let while_down = while_down.take_while(|it| !it.ends_with("boots"));
+        let sent = while_down.filter(|it| it.contains("post-stop of db") && it.ends_with("begins"));
+        assert_eq!(sent.count(), 2, "{action:?}: {:#?}", driver.story);
+    }
+}
+
 #[test]
 fn the_guarantees_hold_in_rare_situations() {
-    for (seed, situation) in [
+    let situations = [
         (100_078, "the failure of a connection expires"),
         (100_555, "a joining node brings a newer configuration"),
         (100_815, "[REM-12] a stop with on-fail=restart has no connection"),
@@ -372,16 +389,26 @@ fn the_guarantees_hold_in_rare_situations() {
         (50_767_078_999, "[SCHED-39] a blocked dependent and an anti-colocation"),
         (50_767_080_134, "[CTRL-79] a single node cannot fence itself for a lost ticket"),
         (50_767_080_677, "[SCHED-48] remove-after-stop and a move to a remote node"),
+        (208_533, "[MIGRATE-6] an instance migrates while another one stops"),
+        (209_875, "[SCHED-56] a node is fenced while a cloned group starts"),
         (50_767_073_226, "the only other member runs no Pacemaker, so a fencing fails"),
         (50_767_073_531, "[CLAIM-10] a start outlives the executor and the controller"),
         (50_767_074_748, "[SCHED-61] a stop is blocked with remove-after-stop"),
         (50_767_075_085, "on-fail=ignore hides the loss of a remote node until a refresh"),
         (50_767_076_059, "[SCHED-62] a clone's stop on a lost node is blocked"),
         (50_767_077_003, "[CTRL-69] a node has rebooted since it reported that it kept quorum"),
-    ] {
-        let case = draw::case(seed, draw::node_count(seed));
-        assert_eq!(verdict(&case, &case.config), None, "{situation}");
-    }
+    ];
+    // On one thread, this test would outlast all other unit tests.
+    std::thread::scope(|scope| {
+        for part in situations.chunks(situations.len().div_ceil(3)) {
+            scope.spawn(move || {
+                for (seed, situation) in part {
+                    let case = draw::case(*seed, draw::node_count(*seed));
+                    assert_eq!(verdict(&case, &case.config), None, "{situation}");
+                }
+            });
+        }
+    });
 }
 
 #[test]
