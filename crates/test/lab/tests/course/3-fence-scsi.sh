@@ -21,6 +21,11 @@ on n1 pcs stonith fence n2
 on n2 "! $write"
 on n3 "$write"
 
+# Pacemaker 2.1.5 can request the unfencing before the node's fencer has read its devices, and then
+# retries only at the next recheck. Systole must pass without this setting.
+if ! quietly n1 "command -v systole" >/dev/null; then
+    on n1 crm_attribute --name cluster-recheck-interval --update 60s
+fi
 virsh reset n2
 await "the unfencing of n2" quietly n2 "$write"
 settle
