@@ -61,7 +61,7 @@ pub struct Claim {
     pub migration: Option<Migration>,
     /// The clone actions that were announced to the instance, and whose post-notifications it has
     /// not received. Each has the names of its nodes, separated by spaces. `stopped` has the peers
-    /// that may have stopped without an announcement.
+    /// that may have stopped without an announcement, and `stonith` those whose node was fenced.
     pub awaited_notifications: BTreeMap<Task, String>,
     /// The nodes on which notifications have shown the clone as active, and have announced no stop.
     pub peers: BTreeSet<String>,

@@ -15,6 +15,9 @@ const META: &str = "CRM_meta_";
 pub const SECOND_PROBE: &str = "CRM_meta_is_second_probe";
 /// [CLAIM-14] The meta-attribute of a stop or probe on the target of a pending migration.
 pub const MIGRATION_PENDING: &str = "CRM_meta_migration_pending";
+/// The keys under which an instance awaits the post-stop of a peer whose node has returned
+/// [CLAIM-13] or was fenced [CLAIM-16].
+pub const MISSED_STOPS: [Task; 2] = [Task::Stopped, Task::Stonith];
 
 /// An action that does not recur.
 #[derive(Clone, Copy, Debug)]
@@ -174,7 +177,7 @@ impl Ledger {
         for (_, claim) in self.claims.iter_mut().filter(|(rsc, _)| !rsc.contains(':')) {
             if let Some(peer) = claim.peers.iter().find(|it| it.eq_ignore_ascii_case(node)).cloned()
             {
-                claim.await_notification(&Task::Stop, [&*peer]);
+                claim.await_notification(&Task::Stonith, [&*peer]);
                 has_peer = true;
             }
         }
@@ -256,7 +259,7 @@ impl Ledger {
         if call.meta("notify_type") == Some("post") {
             claim.awaited_notifications.remove(&task);
             if task == Task::Stop {
-                claim.awaited_notifications.remove(&Task::Stopped);
+                claim.awaited_notifications.retain(|task, _| !MISSED_STOPS.contains(task));
             }
         } else {
             claim.await_notification(&task, call.notified_nodes(task.as_str()));
@@ -290,12 +293,21 @@ impl Call<'_> {
         self.meta(&format!("notify_{list}_uname")).unwrap_or_default().split_whitespace()
     }
 
+    /// The nodes of this resource's instances in a list. In a cloned group, it also has the other members.
+    fn peer_nodes(&self, list: &str) -> impl Iterator<Item = &str> {
+        let resources = self.meta(&format!("notify_{list}_resource")).unwrap_or_default();
+        let mut resources = resources.split_whitespace();
+        self.notified_nodes(list).filter(move |_| {
+            resources.next().is_none_or(|it| it.split(':').next() == self.rsc.split(':').next())
+        })
+    }
+
     /// [CLAIM-13] Applies a notification of `task` to what an instance knows of its peers.
     fn update_peers(&self, task: &Task, peers: &mut BTreeSet<String>) {
         // The active instances are those at the beginning of the transition.
-        let stopping: BTreeSet<&str> = self.notified_nodes("stop").collect();
-        let staying = self.notified_nodes("active").filter(|node| !stopping.contains(node));
-        peers.extend(staying.chain(self.notified_nodes("start")).map(str::to_owned));
+        let stopping: BTreeSet<&str> = self.peer_nodes("stop").collect();
+        let staying = self.peer_nodes("active").filter(|node| !stopping.contains(node));
+        peers.extend(staying.chain(self.peer_nodes("start")).map(str::to_owned));
         if *task == Task::Stop {
             peers.retain(|node| !stopping.contains(&**node));
         }

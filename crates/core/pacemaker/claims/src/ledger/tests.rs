@@ -159,6 +159,29 @@ fn only_anonymous_instances_with_a_peer_on_a_fenced_node_await_a_post_stop() {
     }
     assert!(!ledger.on_node_fenced("n4"));
     assert!(ledger.on_node_fenced("N2"));
-    let awaited = |rsc| ledger.get(rsc).unwrap().awaited_notifications.get(&Task::Stop).cloned();
+    let awaited = |rsc| ledger.get(rsc).unwrap().awaited_notifications.get(&Task::Stonith).cloned();
     assert_eq!(["db", "ip:0", "web"].map(awaited), [Some("n2".to_owned()), None, None]);
+}
+
+/// [CLAIM-13]
+#[test]
+fn only_instances_of_the_same_group_member_are_peers() {
+    let agent = Agent { class: "ocf".into(), provider: Some("p".into()), name: "db".into() };
+    let parameters = [
+        ("type", "post"),
+        ("operation", "stop"),
+        ("active_resource", "a:0 a:1 b:0 b:1 b:2"),
+        ("active_uname", "n1 n2 n1 n2 n3"),
+        ("stop_resource", "b:1"),
+        ("stop_uname", "n2"),
+    ];
+    let parameters = parameters.map(|(name, it)| (format!("{META}notify_{name}"), it.to_owned()));
+    let (action, parameters) = (&Task::Notify, &parameters[..]);
+    for (rsc, peers) in [("a", ["n1", "n2"]), ("b", ["n1", "n3"])] {
+        let mut ledger = Ledger::default();
+        ledger.restore(rsc.into(), Claim::new(agent.clone(), Parameters::new()));
+        let call = Call { rsc, agent: &agent, action, parameters, timeout_ms: 1, began_s: 0 };
+        ledger.complete(&call, Outcome { status: ExecStatus::Done, exit: 0 });
+        assert_eq!(Vec::from_iter(&ledger.get(rsc).unwrap().peers), peers, "{rsc}");
+    }
 }

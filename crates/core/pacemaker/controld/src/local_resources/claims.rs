@@ -41,7 +41,7 @@ impl LocalResources {
         self.reported_notifications = self.awaited_notifications().collect();
         // [CLAIM-13, CLAIM-16] Only that host knew whether it has reported a returned or fenced peer.
         for (rsc, _) in self.claims.iter().filter(|(_, claim)| !claim.peers.is_empty()) {
-            for task in [Task::Stopped, Task::Stop] {
+            for task in claims::MISSED_STOPS {
                 self.reported_notifications.entry((rsc.to_owned(), task)).or_default();
             }
         }

@@ -36,14 +36,15 @@ pub(super) fn find_owed(cluster: &Cluster, clone: RscIdx, task: &Task) -> OwedNo
     // [CLAIM-13] A node's name does not show which instance of a unique clone has run there.
     let reports_missed_stops = *task == Task::Stop && !cluster[clone].is(RscFlags::UNIQUE);
     let has_stopped = |node: &NodeIdx| subject_on(cluster, &instances, *node, task).is_some();
-    let mut announced = BTreeSet::new();
+    // An announcement concerns all members of a cloned group, a missed stop only the receiver's.
+    let (mut announced, mut missed_stops) = (BTreeSet::new(), BTreeSet::new());
     for (node, history) in &cluster.owed_notifications {
         let is_receiver = |rsc: &&RscIdx| {
             let resource = &cluster[**rsc];
             [&resource.id, &resource.def.id].map(Some).contains(&history.id.as_ref())
                 && can_be_notified(cluster, **rsc, *node)
         };
-        let mut awaited = Vec::new();
+        let (mut awaited, mut missed) = (Vec::new(), Vec::new());
         for notification in history.owed_notifications() {
             let nodes = notification.nodes.split_whitespace();
             let nodes = nodes.filter_map(|name| cluster.node_named(name));
@@ -53,21 +54,19 @@ pub(super) fn find_owed(cluster: &Cluster, clone: RscIdx, task: &Task) -> OwedNo
                 awaited.extend(nodes.filter(has_stopped));
             } else if notification.task == Task::Stopped && reports_missed_stops {
                 // An absent node may still run its instance.
-                awaited.extend(nodes.filter(|it| cluster[*it].online).filter(has_stopped));
+                missed.extend(nodes.filter(|it| cluster[*it].online).filter(has_stopped));
+            } else if notification.task == Task::Stonith && reports_missed_stops {
+                missed.extend(nodes.filter(has_stopped));
             }
         }
-        if let Some(rsc) = instances.iter().find(is_receiver).filter(|_| !awaited.is_empty()) {
+        let is_owed = !awaited.is_empty() || !missed.is_empty();
+        if let Some(rsc) = instances.iter().find(is_receiver).filter(|_| is_owed) {
             owed.receivers.push((*rsc, *node));
             announced.extend(awaited);
+            missed_stops.extend(missed.into_iter().map(|it| (it, &*cluster[*rsc].def.id)));
         }
     }
-    // Each member of a cloned group has its own state on a node.
-    let mut members: BTreeMap<&str, Vec<RscIdx>> = BTreeMap::new();
-    instances.iter().for_each(|rsc| members.entry(&cluster[*rsc].def.id).or_default().push(*rsc));
-    for node in announced {
-        let subjects = members.values().filter_map(|it| subject_on(cluster, it, node, task));
-        owed.subjects.extend(subjects.map(|it| (it, Some(node))));
-    }
+    owed.subjects = find_subjects(cluster, &instances, task, &announced, missed_stops);
     if owed.subjects.is_empty() {
         return OwedNotifications::default();
     }
@@ -90,6 +89,26 @@ pub(super) fn find_owed(cluster: &Cluster, clone: RscIdx, task: &Task) -> OwedNo
             active.filter(|(rsc, node)| can_be_notified(cluster, *rsc, *node)).collect();
     }
     owed
+}
+
+/// The instances on which a task has taken effect, among all members on the `announced` nodes and
+/// the given members on other nodes. Each member of a cloned group has its own state on a node.
+fn find_subjects<'a>(
+    cluster: &'a Cluster,
+    instances: &[RscIdx],
+    task: &Task,
+    announced: &BTreeSet<NodeIdx>,
+    mut candidates: BTreeSet<(NodeIdx, &'a str)>,
+) -> Vec<(RscIdx, Option<NodeIdx>)> {
+    let mut members: BTreeMap<&str, Vec<RscIdx>> = BTreeMap::new();
+    instances.iter().for_each(|rsc| members.entry(&cluster[*rsc].def.id).or_default().push(*rsc));
+    for node in announced {
+        candidates.extend(members.keys().map(|member| (*node, *member)));
+    }
+    let subject = |(node, member)| {
+        subject_on(cluster, &members[member], node, task).map(|rsc| (rsc, Some(node)))
+    };
+    candidates.into_iter().filter_map(subject).collect()
 }
 
 fn can_be_notified(cluster: &Cluster, rsc: RscIdx, node: NodeIdx) -> bool {

@@ -120,6 +120,25 @@ fn a_missed_stop_is_notified_only_if_its_node_is_online_without_an_instance() {
     assert!(!is_notified("true", online, "stop"));
 }
 
+/// [CLAIM-16]
+#[test]
+fn the_post_stop_for_a_fenced_node_names_only_the_members_that_have_reported_it() {
+    let members = primitive("a", &[], "") + &primitive("b", &[("target-role", "Stopped")], "");
+    let group = collective("group", "pair", &[], &members);
+    let mut history = Document::parse(entry("a", "start", 0).as_bytes()).unwrap();
+    let root = history.root().id();
+    OwedNotification { task: Task::Stonith, nodes: "two" }.write(&mut history, root);
+    let plan = TestCluster::of(2)
+        .resource(&collective("clone", "pairs", &[("notify", "true")], &group))
+        .state(1, "in_ccm='false' crmd='offline' join='down' expected='down'")
+        .history(0, history.to_text(Form::UNFORMATTED))
+        .plan();
+    let mut actions = plan.graph().synapses.iter().map(|synapse| &synapse.actions[0]);
+    let notification = actions.find(|it| &*it.header.key == "a_post_notify_stop_0").unwrap();
+    let stopped = ["notify_stop_resource", "notify_stop_uname"].map(|it| notification.meta(it));
+    assert_eq!(stopped, [Some("a:1"), Some("two")]);
+}
+
 #[test]
 fn an_owed_notification_is_sent() {
     let actions = owed_start(entry("db", "start", 0)).actions();
