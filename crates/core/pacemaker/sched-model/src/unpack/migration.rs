@@ -31,6 +31,12 @@ impl Cluster {
         name.map_or_else(|| Arc::clone(&self[rsc].id), Arc::from)
     }
 
+    /// [MIGRATE-7] Whether the histories of a migration's two nodes go to different instances, so
+    /// that each instance stands for its own node only.
+    fn has_instance_per_history(&self, rsc: RscIdx) -> bool {
+        self.verdict.is_planned && self.is_anonymous_clone(self.uber_parent(rsc))
+    }
+
     /// [SCHED-28] Whether a resource is active only on the two ends of its migration.
     pub(super) fn is_only_migrating(&self, rsc: RscIdx) -> bool {
         let resource = &self[rsc];
@@ -218,7 +224,7 @@ impl Cluster {
         let active = target.filter(|target| !target_newer && self.is_reachable_end(*target));
         if from_status != ExecStatus::Pending {
             // `migrate_from` failed, so the resource may be active on both nodes.
-            match active {
+            match active.filter(|_| !self.has_instance_per_history(rsc)) {
                 Some(target) => self.add_running(rsc, target, true),
                 None => self.fail_migration(op),
             }
@@ -271,7 +277,8 @@ impl Cluster {
         let id = self.name_in_history(rsc);
         self[rsc].role = Role::Started;
         let to = self.if_succeeded(self.find_migrate_to(&id, &migration_ends));
-        if !self.is_unknown_on(&id, &migration_ends.source)
+        if !self.has_instance_per_history(rsc)
+            && !self.is_unknown_on(&id, &migration_ends.source)
             && !self.changed_after_migration(&id, &migration_ends.source, to, Some(entry))
         {
             let source = self.node_named(&migration_ends.source);

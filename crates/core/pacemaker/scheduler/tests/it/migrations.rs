@@ -76,6 +76,24 @@ fn a_promoted_instance_is_demoted_before_it_migrates() {
     assert_sequence(&small.status(PLANNED), &sequence);
 }
 
+/// [MIGRATE-7]
+#[test]
+fn an_anonymous_instance_stops_once_on_each_node_after_a_failed_migration() {
+    let ends = "migrate_source='one' migrate_target='two' interval=";
+    for policy in ["stop_start", "block"] {
+        let vm = primitive("vm", &[MIGRATABLE, ("multiple-active", policy)], "");
+        let small = cluster(2)
+            .resource(&clone("vms", &[("clone-max", "1")], &vm))
+            .constraint(&ban("vms", "one"))
+            .history(0, entry("vm", "migrate_to", 0).replace("interval=", ends))
+            .history(1, entry("vm", "migrate_from", 1).replace("interval=", ends))
+            .status(PLANNED);
+        let real = Vec::from_iter(small.actions().into_iter().filter(|it| it.contains(' ')));
+        assert_eq!(real, ["vm_start_0 two", "vm_stop_0 one", "vm_stop_0 two"], "{policy}");
+        assert_sequence(&small, &["vm_stop_0", "vms_stopped_0", "vm_start_0"]);
+    }
+}
+
 /// [MIGRATE-6]
 #[test]
 fn a_migrating_instance_gets_the_post_stop_on_its_target() {
