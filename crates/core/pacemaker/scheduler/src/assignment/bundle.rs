@@ -22,6 +22,9 @@ impl Assigner<'_> {
         prefer: Option<NodeIdx>,
         stop_if_fail: bool,
     ) -> Option<NodeIdx> {
+        if self.cluster[rsc].is(RscFlags::ASSIGNING) {
+            return None;
+        }
         self.cluster[rsc].flags.insert(RscFlags::ASSIGNING);
         self.score_log.record_scores(self.cluster, rsc, "pcmk__bundle_assign");
         let containers = instances_of(self.cluster, rsc);

@@ -310,3 +310,28 @@ fn a_ticket_applies_to_a_primitive_without_history() {
         assert_eq!([starts(""), starts(PLANNED)], [true, false], "{resource}");
     }
 }
+
+/// [SCHED-87]
+#[test]
+fn a_colocation_of_the_primitive_applies_to_its_bundle() {
+    for (primary, replicas) in [("db", 2), ("everywhere", 2), ("single", 1)] {
+        let actions = without_probes(2)
+            .resource(&bundle("podman", 2, 1))
+            .resource(&collective("clone", "everywhere", &[], &primitive("e", &[], "")))
+            .primitive("single", &[], "")
+            .constraint(&format!(
+                "<rsc_colocation id='k' rsc='p' with-rsc='{primary}' score='INFINITY'/>"
+            ))
+            .status(PLANNED)
+            .actions();
+        let starts = actions.iter().filter(|it| it.starts_with("p:") && it.contains("_start_0"));
+        assert_eq!(starts.count(), replicas, "{primary}: {actions:?}");
+    }
+}
+
+#[test]
+fn a_bundle_that_is_colocated_with_itself_is_assigned_once() {
+    let colocation = "<rsc_colocation id='k' rsc='db' with-rsc='db' score='100'/>";
+    let small = without_probes(1).resource(&bundle("podman", 1, 1)).constraint(colocation);
+    assert!(small.actions().contains(&"db-podman-0_start_0 one".to_owned()));
+}

@@ -235,13 +235,16 @@ fn cloned_pair(meta: &[(&str, &str)]) -> TestCluster {
 fn an_order_within_a_cloned_group_forms_no_loop() {
     let set = |id: &str, members: &str| format!("<resource_set id='{id}'>{members}</resource_set>");
     let (a, b) = ("<resource_ref id='a'/>", "<resource_ref id='b'/>");
+    let any_of = set("s", a).replace("id='s'", "id='s' sequential='false' require-all='false'");
     for order in [
         "<rsc_order id='o' first='a' then='b'/>".to_owned(),
+        "<rsc_order id='o' first='a' first-action='promote' then='b' then-action='start'/>".into(),
+        format!("<rsc_order id='o'>{any_of}{}</rsc_order>", set("t", b)),
         format!("<rsc_order id='o'>{}</rsc_order>", set("s", &format!("{a}{b}"))),
         format!("<rsc_order id='o'>{}{}</rsc_order>", set("s", a), set("t", b)),
     ] {
-        for meta in [&[][..], &[("clone-min", "1")], &[("interleave", "true")]] {
-            let small = || cloned_pair(meta).constraint(&order);
+        for meta in [("promotable", "true"), ("clone-min", "1"), ("interleave", "true")] {
+            let small = || cloned_pair(&[meta]).constraint(&order);
             assert_sequence(&small(), &["a:0_start_0", "b:0_start_0"]);
             let banned = small().constraint(&location("pairs", "one", "-INFINITY"));
             let running = banned.ran(0, "a", "start", 0).ran(0, "b", "start", 0);
@@ -256,4 +259,13 @@ fn the_post_start_of_a_cloned_group_does_not_wait_for_its_completion() {
     let small = cloned_pair(&[("notify", "true")]);
     assert_sequence(&small, &["b:0_start_0", "a:0_post_notify_start_0"]);
     assert!(!is_sequence(&small, &["pair:0_running_0", "a:0_post_notify_start_0"]));
+}
+
+/// [SCHED-85]
+#[test]
+fn a_constraint_that_names_the_group_inside_a_clone_has_no_effect() {
+    for (name, starts) in [("a", false), ("pair", true)] {
+        let actions = cloned_pair(&[]).constraint(&location(name, "one", "-INFINITY")).actions();
+        assert_eq!(actions.contains(&"a:0_start_0 one".to_owned()), starts, "{actions:?}");
+    }
 }

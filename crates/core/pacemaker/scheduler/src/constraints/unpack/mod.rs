@@ -165,7 +165,10 @@ impl ConstraintUnpacker<'_> {
         let unprobed = || {
             let instance = self.cluster.find(&format!("{name}:0"))?;
             let is_anonymous = self.cluster.is_anonymous_clone(self.cluster.uber_parent(instance));
-            (is_anonymous && self.cluster.verdict.is_planned).then_some(instance)
+            // A cloned group never gets one, so a constraint that names it has no effect.
+            let is_primitive =
+                self.cluster[instance].kind() == sched_model::ResourceKind::Primitive;
+            (is_anonymous && is_primitive && self.cluster.verdict.is_planned).then_some(instance)
         };
         let rsc = self.cluster.find(name).or_else(unprobed)?;
         Some(if &*self.cluster[rsc].id == name { rsc } else { self.cluster.uber_parent(rsc) })

@@ -381,6 +381,9 @@ impl ConstraintUnpacker<'_> {
             let one_or_more =
                 self.cluster.cluster_pseudo(&format!("one-or-more:{}", set1.id).as_str().into());
             self.cluster.actions[one_or_more].flags.insert(ActionFlags::MIN_RUNNABLE);
+            thens.retain(|then| {
+                !firsts.iter().any(|first| self.is_self_order((*first, &task1), (*then, &task2)))
+            });
             for first in firsts {
                 self.order_completion(first, &task1, one_or_more);
             }
@@ -421,10 +424,11 @@ impl ConstraintUnpacker<'_> {
         Some(())
     }
 
-    /// [SCHED-86] Whether both sides are the same action, as when they name members of one cloned
-    /// group. That action would wait for itself.
+    /// [SCHED-86] Whether both sides are the same action or the same clone, as when they name members
+    /// of one cloned group. Such an order is redundant or forms a loop.
     fn is_self_order(&self, first: (RscIdx, &Task), then: (RscIdx, &Task)) -> bool {
-        first == then && self.cluster.verdict.is_planned
+        let is_clone = self.cluster[first.0].kind() == ResourceKind::Clone;
+        first.0 == then.0 && (is_clone || first.1 == then.1) && self.cluster.verdict.is_planned
     }
 
     fn order_forward(
