@@ -21,13 +21,13 @@ on n1 pcs stonith fence n2
 on n2 "! $write"
 on n3 "$write"
 
-# Pacemaker 2.1.5 can request the unfencing before the node's fencer has read its devices, and then
-# retries only at the next recheck. Systole must pass without this setting.
-if ! quietly n1 "command -v systole" >/dev/null; then
-    on n1 crm_attribute --name cluster-recheck-interval --update 60s
-fi
+# With Pacemaker 2.1.5, the unfencing of a slow node can fail with "No fence device", and the DC
+# retries it only at the next recheck. Systole must pass with the default interval.
+recheck=(crm_attribute --name cluster-recheck-interval)
+[ "$COURSE_PACKAGE" != pacemaker ] || on n1 "${recheck[@]}" --update 60s
 virsh reset n2
 await "the unfencing of n2" quietly n2 "$write"
+[ "$COURSE_PACKAGE" != pacemaker ] || on n1 "${recheck[@]}" --delete
 settle
 assert_fenced_once n2
 

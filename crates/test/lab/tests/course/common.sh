@@ -1,6 +1,7 @@
 # shellcheck shell=bash
 # What the chapters share. They run on the hypervisor of a libvirt lab with four nodes: n1 to n3
-# form the cluster, and n4 is the iSCSI target and the NFS client.
+# form the cluster, and n4 is the iSCSI target and the NFS client. COURSE_PACKAGE names the package
+# that has installed pacemakerd.
 # shellcheck disable=SC2034 # The chapters use these variables.
 set -euo pipefail
 nodes=(n1 n2 n3)

@@ -74,7 +74,8 @@ fn run_course(mix: &str, package: &str) {
     let selected = format!("12{selected}");
     for chapter in CHAPTERS.iter().filter(|chapter| selected.contains(&chapter[..1])) {
         let script = format!("{}/{chapter}.sh", course.display());
-        let status = lab.command_on_hypervisor(&["bash".into(), script]).unwrap().status().unwrap();
+        let command = ["env".into(), format!("COURSE_PACKAGE={package}"), "bash".into(), script];
+        let status = lab.command_on_hypervisor(&command).unwrap().status().unwrap();
         assert!(status.success(), "{chapter} failed\n{}", lab::diagnosis::collect(&lab));
     }
 }
