@@ -10,7 +10,7 @@ use super::Assigner;
 use super::primitive::force_stop;
 use crate::causes;
 use crate::common::nodes::preferred_nodes;
-use crate::common::resources::{instance_matches, instances_of, max_per_node, replicas};
+use crate::common::resources::{host_of, instance_matches, instances_of, max_per_node, replicas};
 use crate::constraints::ColocationIdx;
 use crate::constraints::tickets::ticket_cause;
 use crate::criteria::threshold_reached;
@@ -89,12 +89,9 @@ impl Assigner<'_> {
         self.cluster[clone].flags.remove(RscFlags::ASSIGNING);
     }
 
-    /// The host of a bundle node, or the node itself if it is not a bundle node.
+    /// [`host_of`], with containers on their assigned nodes.
     pub(super) fn host_of(&self, node: NodeIdx) -> Option<NodeIdx> {
-        match self.cluster.guest_container(node).filter(|_| self.cluster.is_bundle_node(node)) {
-            Some(container) => self.cluster.location(container, LocationKind::Assigned),
-            None => Some(node),
-        }
+        host_of(self.cluster, node, LocationKind::Assigned)
     }
 
     /// The container of `bundle` on the dependent's node. If the dependent is not assigned yet, its

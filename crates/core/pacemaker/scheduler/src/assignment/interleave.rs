@@ -10,7 +10,9 @@ use sched_model::{
 
 use super::Assigner;
 use crate::common::nodes::preferred_nodes;
-use crate::common::resources::{compatible_instance, instance_matches, is_fully_managed};
+use crate::common::resources::{
+    are_paired, compatible_instance, instance_matches, is_fully_managed,
+};
 use crate::constraints::{Colocation, Orderings};
 use crate::exclusions::is_promotion_pinned;
 
@@ -80,9 +82,11 @@ impl Assigner<'_> {
     /// bans are known.
     fn will_be_absent(&self, clone: RscIdx, node: NodeIdx) -> bool {
         if !self.cluster[clone].is(RscFlags::UNASSIGNED) {
-            return !self.cluster.locations(clone, LocationKind::Assigned).contains(&node);
+            let nodes = self.cluster.locations(clone, LocationKind::Assigned);
+            return !nodes.iter().any(|it| is_beside(self.cluster, *it, node));
         }
-        self.cluster[clone].allowed.get(node).is_none_or(|entry| entry.score <= -INFINITY)
+        let mut allowed = self.cluster[clone].allowed.iter();
+        !allowed.any(|(it, entry)| entry.score > -INFINITY && is_beside(self.cluster, it, node))
             && is_fully_managed(self.cluster, clone)
             && !mutant::active("SCHED-22/weaken")
     }
@@ -147,6 +151,10 @@ impl Assigner<'_> {
     }
 }
 
+fn is_beside(cluster: &Cluster, one: NodeIdx, two: NodeIdx) -> bool {
+    are_paired(cluster, one, two, LocationKind::Assigned)
+}
+
 /// The clones that an interleaved clone's task needs on the same node, each with the role that it
 /// must have. [SCHED-51] An asymmetric ordering counts only for a new start or promotion: it can
 /// prevent one, but does not affect an instance that has the role already.
@@ -205,7 +213,8 @@ pub(crate) fn missing_partner(
     });
     partners(cluster, orderings, clone, task, has_role).find(|&(first, role)| {
         let serves = |instance: &RscIdx| {
-            cluster.location(*instance, LocationKind::Assigned) == Some(node)
+            let own = cluster.location(*instance, LocationKind::Assigned);
+            own.is_some_and(|it| is_beside(cluster, it, node))
                 && (role != Role::Promoted || cluster.state(*instance, false) == role)
         };
         !cluster[first].is(RscFlags::UNASSIGNED) && !cluster[first].children.iter().any(serves)

@@ -120,16 +120,41 @@ pub(crate) fn compatible_instance(
     current: bool,
 ) -> Option<RscIdx> {
     let instances = instances_of(cluster, rsc);
-    let on = |node: NodeIdx| {
-        let mut instances = instances.iter().copied();
-        instances.find(|instance| instance_matches(cluster, *instance, node, role, current))
-    };
     let kind = if current { LocationKind::Current } else { LocationKind::Assigned };
+    // The parts of one bundle are ordered replica by replica already.
+    let is_internal = cluster.outermost(match_rsc) == cluster.outermost(rsc);
+    let on = |node: NodeIdx| {
+        let is_beside =
+            |own| if is_internal { own == node } else { are_paired(cluster, own, node, kind) };
+        let mut instances = instances.iter().copied();
+        instances.find(|it| node_in_role(cluster, *it, role, current).is_some_and(is_beside))
+    };
     if let Some(node) = cluster.location(match_rsc, kind) {
         return on(node);
     }
     let nodes = preferred_nodes(cluster, &cluster[match_rsc].allowed, None);
     nodes.into_iter().find_map(on)
+}
+
+/// [SCHED-88] Whether instances on these nodes are partners. In an input from the planner, a bundle
+/// node stands for its host.
+pub(crate) fn are_paired(
+    cluster: &Cluster,
+    one: NodeIdx,
+    two: NodeIdx,
+    kind: LocationKind,
+) -> bool {
+    one == two
+        || cluster.verdict.is_planned
+            && host_of(cluster, one, kind).is_some_and(|it| host_of(cluster, two, kind) == Some(it))
+}
+
+/// The host of a bundle node, or the node itself if it is not a bundle node.
+pub(crate) fn host_of(cluster: &Cluster, node: NodeIdx, kind: LocationKind) -> Option<NodeIdx> {
+    match cluster.guest_container(node).filter(|_| cluster.is_bundle_node(node)) {
+        Some(container) => cluster.location(container, kind),
+        None => Some(node),
+    }
 }
 
 pub(crate) fn instance_matches(

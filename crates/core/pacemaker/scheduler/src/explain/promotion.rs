@@ -59,6 +59,13 @@ impl Plan {
         Some((if is_promoted { "will be demoted" } else { "will not be promoted" }, reason))
     }
 
+    /// Whether a colocation is among the causes, and no instance of the clone will be promoted.
+    pub(super) fn lacks_promotion(&self, rsc: RscIdx, causes: &[Cause]) -> bool {
+        self.top_is_promotable(rsc)
+            && self.state(self.uber_parent(rsc), false) != Role::Promoted
+            && causes.iter().any(|cause| cause.kind == "colocation")
+    }
+
     /// The promotion scores of the instances that will be promoted, or of the other active ones.
     fn promotion_scores(&self, clone: RscIdx, is_promoted: bool) -> impl Iterator<Item = i32> {
         self[clone].children.iter().filter_map(move |instance| {

@@ -55,7 +55,7 @@ pub(super) fn find_owed(cluster: &Cluster, clone: RscIdx, task: &Task) -> OwedNo
             } else if notification.task == Task::Stopped && reports_missed_stops {
                 // An absent node may still run its instance.
                 missed.extend(nodes.filter(|it| cluster[*it].online).filter(has_stopped));
-            } else if notification.task == Task::Stonith && reports_missed_stops {
+            } else if notification.task == Task::Stonith && *task == Task::Stop {
                 missed.extend(nodes.filter(has_stopped));
             }
         }

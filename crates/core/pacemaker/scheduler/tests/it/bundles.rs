@@ -315,15 +315,16 @@ fn a_ticket_applies_to_a_primitive_without_history() {
 #[test]
 fn a_colocation_of_the_primitive_applies_to_its_bundle() {
     for (primary, replicas) in [("db", 2), ("everywhere", 2), ("single", 1)] {
-        let actions = without_probes(2)
+        let small = without_probes(2)
             .resource(&bundle("podman", 2, 1))
             .resource(&collective("clone", "everywhere", &[], &primitive("e", &[], "")))
             .primitive("single", &[], "")
             .constraint(&format!(
                 "<rsc_colocation id='k' rsc='p' with-rsc='{primary}' score='INFINITY'/>"
             ))
-            .status(PLANNED)
-            .actions();
+            .status(PLANNED);
+        let actions = small.actions();
+        assert_eq!(crate::orders::reports(&small, "both refer to db"), primary == "db");
         let starts = actions.iter().filter(|it| it.starts_with("p:") && it.contains("_start_0"));
         assert_eq!(starts.count(), replicas, "{primary}: {actions:?}");
     }
@@ -334,4 +335,54 @@ fn a_bundle_that_is_colocated_with_itself_is_assigned_once() {
     let colocation = "<rsc_colocation id='k' rsc='db' with-rsc='db' score='100'/>";
     let small = without_probes(1).resource(&bundle("podman", 1, 1)).constraint(colocation);
     assert!(small.actions().contains(&"db-podman-0_start_0 one".to_owned()));
+}
+
+/// The bundle with two replicas on two nodes, and the interleaved, promotable clone `others`.
+fn beside_clone(constraint: &str) -> TestCluster {
+    let host = "<meta_attributes id='dm'><nvpair id='di' name='interleave' value='true'/>\
+                <nvpair id='dt' name='container-attribute-target' value='host'/></meta_attributes>";
+    let bundle = bundle("podman", 2, 1).replace("<primitive", &format!("{host}<primitive"));
+    let meta = [("interleave", "true"), ("promotable", "true")];
+    let clone = collective("clone", "others", &meta, &primitive("e", &[], ""));
+    let small = without_probes(2).resource(&bundle).resource(&clone).constraint(constraint);
+    let small = small.attribute(0, "master-p", "20").attribute(1, "master-p", "10");
+    small.attribute(1, "master-e", "10").status(PLANNED)
+}
+
+/// [SCHED-88]
+#[test]
+fn an_interleaved_order_pairs_the_primitive_with_the_instance_on_its_host() {
+    for symmetrical in [true, false] {
+        for (first, then) in [("p", "e"), ("e", "p")] {
+            let small = beside_clone(&format!(
+                "<rsc_order id='o' first='{first}' then='{then}' symmetrical='{symmetrical}'/>"
+            ));
+            for number in 0..2 {
+                let [first, then] = [first, then].map(|it| format!("{it}:{number}_start_0"));
+                assert_sequence(&small, &[&first, &then]);
+            }
+        }
+    }
+}
+
+/// [SCHED-88]
+#[test]
+fn a_replica_is_promoted_beside_the_promoted_instance_of_a_clone() {
+    let actions = beside_clone(
+        "<rsc_colocation id='k' rsc='db' rsc-role='Promoted' with-rsc='others' \
+         with-rsc-role='Promoted' score='INFINITY'/>",
+    )
+    .actions();
+    for action in ["db-podman-1_start_0 two", "e:0_promote_0 two", "p:1_promote_0 db-1"] {
+        assert!(actions.contains(&action.to_owned()), "{action}: {actions:?}");
+    }
+}
+
+/// [SCHED-86]
+#[test]
+fn an_order_between_a_bundle_and_its_primitive_forms_no_loop() {
+    for sides in ["first='p' then='db'", "first='db' then='p'"] {
+        let small = beside_clone(&format!("<rsc_order id='o' {sides}/>"));
+        assert_sequence(&small, &["db-podman-0_start_0", "p:0_start_0"]);
+    }
 }

@@ -223,6 +223,11 @@ fn only_a_mandatory_order_stops_a_migration_after_a_start_that_cannot_run() {
     assert_eq!(changes("Mandatory"), ["vm_stop_0 one"]);
 }
 
+/// Whether the scheduler reports a message that contains this text.
+pub(crate) fn reports(small: &TestCluster, text: &str) -> bool {
+    small.plan().reports.list().iter().any(|report| report.text.contains(text))
+}
+
 /// The cloned group of `a` and `b` on one node.
 fn cloned_pair(meta: &[(&str, &str)]) -> TestCluster {
     let members = primitive("a", &[], "") + &primitive("b", &[], "");
@@ -246,6 +251,7 @@ fn an_order_within_a_cloned_group_forms_no_loop() {
         for meta in [("promotable", "true"), ("clone-min", "1"), ("interleave", "true")] {
             let small = || cloned_pair(&[meta]).constraint(&order);
             assert_sequence(&small(), &["a:0_start_0", "b:0_start_0"]);
+            assert!(reports(&small(), "whose sides both refer to pairs"), "{order}");
             let banned = small().constraint(&location("pairs", "one", "-INFINITY"));
             let running = banned.ran(0, "a", "start", 0).ran(0, "b", "start", 0);
             assert_sequence(&running, &["b_stop_0", "a_stop_0"]);
@@ -267,5 +273,31 @@ fn a_constraint_that_names_the_group_inside_a_clone_has_no_effect() {
     for (name, starts) in [("a", false), ("pair", true)] {
         let actions = cloned_pair(&[]).constraint(&location(name, "one", "-INFINITY")).actions();
         assert_eq!(actions.contains(&"a:0_start_0 one".to_owned()), starts, "{actions:?}");
+    }
+}
+
+/// [SCHED-89]
+#[test]
+fn a_minimum_does_not_change_the_kind_of_an_order() {
+    let any_of = "><resource_set id='s' sequential='false' require-all='false'>\
+                  <resource_ref id='pairs'/></resource_set>\
+                  <resource_set id='t'><resource_ref id='app'/></resource_set>";
+    for sides in ["first='pairs' then='app'>", any_of] {
+        for (kind, starts, stops) in [
+            ("kind='Mandatory'", false, true),
+            ("symmetrical='false'", false, false),
+            ("kind='Optional'", true, false),
+            ("kind='Serialize'", true, false),
+        ] {
+            let small = |role| {
+                cloned_pair(&[("clone-min", "1"), ("target-role", role)])
+                    .primitive("app", &[], "")
+                    .constraint(&format!("<rsc_order id='o' {kind} {sides}</rsc_order>"))
+            };
+            assert_sequence(&small("Started"), &["b:0_start_0", "app_start_0"]);
+            let found = [small("Stopped"), small("Stopped").ran(0, "app", "start", 0)]
+                .map(|it| changes(&it).len());
+            assert_eq!(found, [starts, stops].map(usize::from), "{kind} {sides}");
+        }
     }
 }

@@ -447,3 +447,23 @@ fn a_start_before_the_fencing_is_not_blamed_on_a_start_outside_the_cluster() {
     let answer = &text(&cluster, "web")[0];
     assert!(answer.ends_with("it need not wait for the fencing of three."), "{answer}");
 }
+
+#[test]
+fn a_colocation_that_prevents_every_promotion_has_a_next_step() {
+    use crate::planned::{collective, location, without_probes};
+    let clone = collective("clone", "dbs", &[("promotable", "true")], &primitive("db", &[], ""));
+    let small = without_probes(2)
+        .resource(&clone)
+        .primitive("ip", &[], "")
+        .constraint(&(location("ip", "two", "-INFINITY") + &location("dbs", "one", "-INFINITY")))
+        .constraint(
+            "<rsc_colocation id='k' rsc='dbs' rsc-role='Promoted' with-rsc='ip' score='INFINITY'/>",
+        )
+        .attribute(1, "master-db", "10")
+        .ran(1, "db", "start", 0);
+    let text = text(&small, "db:0");
+    assert!(
+        text[0].contains("will not be promoted") && text.last().unwrap() != NO_ACTION,
+        "{text:?}"
+    );
+}

@@ -268,22 +268,20 @@ impl ConstraintUnpacker<'_> {
         found
     }
 
-    /// [SCHED-87] The bundle, if `rsc` is the implicit clone of its primitive. That clone runs on
-    /// bundle nodes, which it shares with no other resource.
-    fn colocated_part(&self, rsc: RscIdx) -> RscIdx {
-        let outer = self.cluster.outermost(rsc);
-        let is_inner = self.cluster.bundled_resource(outer) == Some(rsc);
-        if is_inner && self.cluster.verdict.is_planned { outer } else { rsc }
-    }
-
     fn add_colocation(&mut self, mut colocation: Colocation) {
-        colocation.dependent = self.colocated_part(colocation.dependent);
-        colocation.primary = self.colocated_part(colocation.primary);
+        // [SCHED-87] The primitive runs on bundle nodes, which it shares with no other resource.
+        colocation.dependent = self.bundle_or_itself(colocation.dependent);
+        colocation.primary = self.bundle_or_itself(colocation.primary);
         let is_within_bundle = colocation.dependent == colocation.primary
             && self.cluster.is_bundled(colocation.primary)
             && self.cluster.verdict.is_planned;
-        if colocation.score == 0 || is_within_bundle {
+        if colocation.score == 0 {
             return;
+        }
+        if is_within_bundle {
+            let bundle = &self.cluster[colocation.primary].id;
+            let text = format!("Ignoring a colocation whose sides both refer to {bundle}");
+            return self.cluster.reports.tolerated_warning("unpack_colocation", text);
         }
 
         let Colocation { dependent, primary, dependent_role, primary_role, score, .. } = colocation;

@@ -174,6 +174,13 @@ impl ConstraintUnpacker<'_> {
         Some(if &*self.cluster[rsc].id == name { rsc } else { self.cluster.uber_parent(rsc) })
     }
 
+    /// In an input from the planner, the bundle of which `rsc` is the implicit clone. Otherwise `rsc`.
+    fn bundle_or_itself(&self, rsc: RscIdx) -> RscIdx {
+        let outer = self.cluster.outermost(rsc);
+        let is_inner = self.cluster.bundled_resource(outer) == Some(rsc);
+        if is_inner && self.cluster.verdict.is_planned { outer } else { rsc }
+    }
+
     /// The IDs that a template or tag refers to. `None` if it does not exist or is empty.
     fn expand_tag(&self, name: &str) -> Option<Vec<Arc<str>>> {
         let listed = self.listed_by(name)?;

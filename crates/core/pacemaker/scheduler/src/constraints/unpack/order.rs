@@ -11,6 +11,7 @@ use sched_model::{ActionFlags, ActionIdx, OrderingFlags, ResourceKind, RscIdx, r
 
 use super::ConstraintUnpacker;
 use super::sets::{Operands, ResourceSet};
+use crate::common::resources::has_instances;
 use crate::constraints::{AddOrderings, Endpoint};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -273,12 +274,23 @@ impl ConstraintUnpacker<'_> {
         for child in self.cluster[first.0].children.clone() {
             self.order_completion(child, first.1, minimum_met);
         }
+        self.order_after_count(minimum_met, then, relation);
+    }
+
+    /// Orders `then` after a pseudo-action that counts its runnable inputs.
+    fn order_after_count(
+        &mut self,
+        count: ActionIdx,
+        then: (RscIdx, &Task),
+        mut relation: OrderingFlags,
+    ) {
+        // [SCHED-89] This flag would make an optional or one-way order stop a running dependent.
+        let symmetric = OrderingFlags::FIRST_IMPLIES_THEN | OrderingFlags::THEN_IMPLIES_FIRST;
+        if relation.intersects(symmetric) || !self.cluster.verdict.is_planned {
+            relation.insert(OrderingFlags::UNRUNNABLE_FIRST_BLOCKS);
+        }
         let then = Endpoint::of_task(then.0, then.1.clone());
-        self.add_order(
-            Endpoint::of_action(minimum_met),
-            then,
-            relation | OrderingFlags::UNRUNNABLE_FIRST_BLOCKS,
-        );
+        self.add_order(Endpoint::of_action(count), then, relation);
     }
 
     /// [SCHED-20] Counts a task of `rsc` towards the minimum number of runnable inputs of `then`,
@@ -293,7 +305,11 @@ impl ConstraintUnpacker<'_> {
             Task::Promote => Some(Task::Promoted),
             _ => None,
         };
-        match (self.cluster[rsc].kind(), done) {
+        // A clone's actions are runnable if those of an instance are.
+        let is_group = |it: &RscIdx| self.cluster[*it].kind() == ResourceKind::Group;
+        let has_groups = self.cluster[rsc].children.iter().any(is_group);
+        let kind = if has_groups { ResourceKind::Group } else { self.cluster[rsc].kind() };
+        match (kind, done) {
             (ResourceKind::Primitive, _) | (_, None) => {
                 self.order_before(rsc, task.clone(), then, counts);
             }
@@ -382,18 +398,13 @@ impl ConstraintUnpacker<'_> {
                 self.cluster.cluster_pseudo(&format!("one-or-more:{}", set1.id).as_str().into());
             self.cluster.actions[one_or_more].flags.insert(ActionFlags::MIN_RUNNABLE);
             thens.retain(|then| {
-                !firsts.iter().any(|first| self.is_self_order((*first, &task1), (*then, &task2)))
+                !firsts.iter().any(|it| self.rejects_self_order((*it, &task1), (*then, &task2)))
             });
             for first in firsts {
                 self.order_completion(first, &task1, one_or_more);
             }
             for then in thens {
-                let then = Endpoint::of_task(then, task2.clone());
-                self.add_order(
-                    Endpoint::of_action(one_or_more),
-                    then,
-                    relation | OrderingFlags::UNRUNNABLE_FIRST_BLOCKS,
-                );
+                self.order_after_count(one_or_more, (then, &task2), relation);
             }
             return Some(());
         }
@@ -424,11 +435,31 @@ impl ConstraintUnpacker<'_> {
         Some(())
     }
 
-    /// [SCHED-86] Whether both sides are the same action or the same clone, as when they name members
-    /// of one cloned group. Such an order is redundant or forms a loop.
+    /// [SCHED-86] Whether both sides are the same action, clone or bundle, as when they name members
+    /// of one cloned group. Such an order would form a loop.
     fn is_self_order(&self, first: (RscIdx, &Task), then: (RscIdx, &Task)) -> bool {
-        let is_clone = self.cluster[first.0].kind() == ResourceKind::Clone;
-        first.0 == then.0 && (is_clone || first.1 == then.1) && self.cluster.verdict.is_planned
+        let rsc = self.bundle_or_itself(first.0);
+        rsc == self.bundle_or_itself(then.0)
+            && (has_instances(self.cluster, rsc) || first.1 == then.1)
+            && self.cluster.verdict.is_planned
+    }
+
+    /// Whether an order is a self-order, which it then reports.
+    fn rejects_self_order(&self, first: (RscIdx, &Task), then: (RscIdx, &Task)) -> bool {
+        let is_self_order = self.is_self_order(first, then);
+        if is_self_order {
+            let rsc = &self.cluster[self.bundle_or_itself(first.0)];
+            let advice = match rsc.kind() {
+                ResourceKind::Clone => {
+                    ". To order the members of a cloned group, list them in that order, and do not \
+                     set ordered=false for the group"
+                }
+                _ => "",
+            };
+            let text = format!("Ignoring an order whose sides both refer to {}{advice}", rsc.id);
+            self.cluster.reports.tolerated_warning("unpack_order", text);
+        }
+        is_self_order
     }
 
     fn order_forward(
@@ -437,15 +468,9 @@ impl ConstraintUnpacker<'_> {
         then: (RscIdx, &Task),
         relation: OrderingFlags,
     ) {
-        if self.is_self_order(first, then) {
-            let text = format!(
-                "Ignoring an order whose sides both refer to {}. The members of a cloned group \
-                 start in the order in which the group lists them",
-                self.cluster[first.0].id
-            );
-            return self.cluster.reports.tolerated_warning("unpack_order", text);
+        if !self.rejects_self_order(first, then) {
+            self.order_tasks(first.0, first.1.clone(), then.0, then.1.clone(), relation);
         }
-        self.order_tasks(first.0, first.1.clone(), then.0, then.1.clone(), relation);
     }
 
     fn order_inverse(

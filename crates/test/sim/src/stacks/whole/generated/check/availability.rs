@@ -8,7 +8,7 @@ use pcmk_types::options::cluster::{PLACEMENT_STRATEGY, SHUTDOWN_LOCK, SYMMETRIC_
 use sansio::observe::Node;
 
 use super::{Checker, Partition, Violation, placement};
-use crate::stacks::whole::generated::config::{Constraint, Member, Role, Verb};
+use crate::stacks::whole::generated::config::{Member, Role, Verb};
 use crate::stacks::whole::remotes::is_remote;
 
 pub(super) fn check(partition: &Partition<'_>, member: Member<'_>) -> Option<Violation> {
@@ -99,16 +99,7 @@ fn has_prerequisites(
 ) -> bool {
     let (truth, config) = (partition.truth, member.config);
     let serving = |it: Member<'_>, role| &truth.serving(it.id(), role) & &partition.online;
-    let mut orders = config.orders();
-    // clone-min applies to every kind of order.
-    orders.extend(config.constraints.iter().filter_map(|constraint| match constraint {
-        Constraint::Order(it)
-            if config.members_of(&it.first.1).any(|it| it.meta("clone-min").is_some()) =>
-        {
-            Some(it.clone())
-        }
-        _ => None,
-    }));
+    let orders = config.orders();
     let mut orders = orders.iter().filter(|it| {
         member.is_in(&it.then.1) && it.then.0 != Verb::Stop && it.then.0.role() <= role
     });
