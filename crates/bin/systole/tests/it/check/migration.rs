@@ -10,8 +10,14 @@ fn a_migration_is_judged_by_settings_versions_and_decisions() {
     let scratch = Scratch::new("check-migration");
     // Pacemaker 2.1.5 does not know this policy, and stops the resources instead.
     let self_fencing = r#"s/have-quorum="1"/have-quorum="0" no-quorum-panic="1"/; s|<nvpair id="fencing"|<nvpair id="q" name="no-quorum-policy" value="fence"/>&|"#;
+    // Before the first probe, Pacemaker ignores an order that names a member of a cloned group.
+    let ordering_loop = concat!(
+        r#"s|</resources>|<clone id="c"><group id="g"><primitive id="a" class="ocf" provider="heartbeat" type="Dummy"/><primitive id="b" class="ocf" provider="heartbeat" type="Dummy"/></group></clone><primitive id="x" class="ocf" provider="heartbeat" type="Dummy"/>&|;"#,
+        r#"s|</constraints>|<rsc_order id="ax" first="a" then="x"/><rsc_order id="xb" first="x" then="b"/>&|"#,
+    );
     for (edit, status, parts) in [
-        ("", 0, &["compared: 1. With a different decision: 0", "and can roll back"][..]),
+        (ordering_loop, 1, &["For x in cib.xml", "Systole plans an ordering loop"][..]),
+        ("", 0, &["compared: 1. With a different decision: 0", "and can roll back"]),
         (
             r#"/id="web"/s/"ocf" provider="heartbeat"/"upstart"/"#,
             2,

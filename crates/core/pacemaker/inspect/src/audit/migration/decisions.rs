@@ -98,6 +98,11 @@ fn decisions(graph: &Graph) -> BTreeMap<String, BTreeSet<String>> {
     for (subject, text) in actions.filter_map(describe) {
         all.entry(subject.to_owned()).or_default().insert(text);
     }
+    for id in planner::simulation::deadlocked_resources(graph).unwrap_or_default() {
+        if let Some(actions) = all.get_mut(clone_strip(&id)) {
+            actions.insert("an ordering loop that blocks its actions".to_owned());
+        }
+    }
     all
 }
 
