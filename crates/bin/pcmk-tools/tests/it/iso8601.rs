@@ -144,6 +144,7 @@ fn has_attached_offset(text: &str) -> bool {
 }
 
 #[test]
+#[ignore = "long: runs Debian's programs hundreds of times"]
 fn inputs_from_a_seed() {
     let seed = std::env::var("ISO8601_SEED").ok().and_then(|seed| seed.parse().ok()).unwrap_or(1);
     let count = std::env::var("ISO8601_COUNT").ok().and_then(|count| count.parse().ok());

@@ -169,6 +169,7 @@ fn no_node_offers_a_route_to_a_frozen_one() {
 }
 
 #[test]
+#[ignore = "long: simulates a saturated ring"]
 fn one_percent_of_loss_is_logged_once_and_leaves_half_the_throughput() {
     for links in [1, 2] {
         let saturating = Work { mean_ms: 2, bulk: 100, parts: 0, leaves: 0 };
@@ -183,6 +184,7 @@ fn one_percent_of_loss_is_logged_once_and_leaves_half_the_throughput() {
 }
 
 #[test]
+#[ignore = "long: simulates 32 nodes"]
 fn thirty_two_nodes_form_a_stable_ring_with_either_coefficient() {
     for coefficient in [125, 650] {
         let work = Work { mean_ms: 1000, bulk: 20, parts: 0, leaves: 0 };

@@ -12,7 +12,15 @@ const OTHER: &str = "long-other";
 /// Each group with prefixes of test names. A test belongs to the group with the longest match.
 const GROUPS: &[(&str, &[&str])] = &[
     ("long-campaigns", &["sim --stack "]),
-    ("long-mutants", &["sim --stack whole --mutants", "sim --stack remote --mutants"]),
+    (
+        "long-mutants",
+        &[
+            "sim --stack generated --mutants",
+            "sim --stack miniature --mutants",
+            "sim --stack remote --mutants",
+            "sim --stack whole --mutants",
+        ],
+    ),
     ("long-simulator", &["sim "]),
     ("uptime", &["sim stacks::whole::generated::driver::uptime::"]),
     ("dist", &["dist "]),

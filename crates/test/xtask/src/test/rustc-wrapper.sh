@@ -28,5 +28,6 @@ fi
 case "${CARGO_PKG_NAME-}: ${args[*]} " in
 sim:* | services:*) ;; # Their tests would lose more time than their build saves.
 *" --test "*) args+=(-C opt-level=0) ;;
+xtask:*) args+=(-C opt-level=0) ;; # xtask is running already, so nothing uses this copy.
 esac
 exec "${args[@]}"

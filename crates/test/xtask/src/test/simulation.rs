@@ -19,7 +19,7 @@ const LONG: Option<&str> = Some("long: a full campaign");
 /// also checks that its seeds together reach every fault, state and timer.
 const CAMPAIGNS: &[(&str, Option<&str>)] = &[
     ("--stack miniature --seeds 30", None),
-    ("--stack corosync --seeds 50", None),
+    ("--stack corosync --seeds 30", None),
     ("--stack knet --seeds 30", None),
     ("--stack cib --seeds 10", None),
     ("--stack fencer --seeds 1000", None),
@@ -31,9 +31,7 @@ const CAMPAIGNS: &[(&str, Option<&str>)] = &[
     ("--stack migrations --seeds 50", None),
     ("--stack switchovers --seeds 50", None),
     ("--stack remote --seeds 10", None),
-    ("--stack miniature --mutants", None),
     ("--stack fencer --mutants", None),
-    ("--stack generated --mutants", None),
     ("--stack sweep --mutants", None),
     ("--stack migrations --mutants", None),
     ("--stack sweep", LONG),
@@ -45,6 +43,8 @@ const CAMPAIGNS: &[(&str, Option<&str>)] = &[
     ("--stack remote --seeds 300", LONG),
     ("--stack incidents --seeds 150", LONG),
     ("--stack forecasts --seeds 300", LONG),
+    ("--stack miniature --mutants", LONG),
+    ("--stack generated --mutants", LONG),
     ("--stack whole --mutants", LONG),
     ("--stack remote --mutants", LONG),
 ];

@@ -70,6 +70,7 @@ fn an_ordinary_cluster_of_crmsh_has_no_findings() {
 }
 
 #[test]
+#[ignore = "long: runs pcs eleven times"]
 fn an_ordinary_cluster_of_pcs_has_no_findings() {
     let script = "p() { pcs -f cib.xml \"$@\"; }
         p property set no-quorum-policy=freeze

@@ -115,6 +115,7 @@ fn the_loss_warning_mentions_a_fixed_mtu() {
 }
 
 #[test]
+#[ignore = "long: simulates two days"]
 fn memory_stays_flat_through_two_days_of_loss() {
     let mut pair = Pair::connected(2, |_| {});
     let mut rng = Rng::new(1);

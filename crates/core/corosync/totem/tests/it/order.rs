@@ -193,13 +193,23 @@ fn own_messages_in_order(net: &Net) -> Result<(), String> {
     Ok(())
 }
 
-#[test]
-fn order_and_virtual_synchrony_hold_under_faults() {
-    for seed in 0..150 {
+fn assert_campaigns_pass(seeds: std::ops::Range<u64>) {
+    for seed in seeds {
         if let Err(error) = campaign(seed) {
             panic!("seed {seed}: {error}");
         }
     }
+}
+
+#[test]
+fn order_and_virtual_synchrony_hold_under_faults() {
+    assert_campaigns_pass(0..40);
+}
+
+#[test]
+#[ignore = "long: more seeds"]
+fn order_and_virtual_synchrony_hold_under_more_faults() {
+    assert_campaigns_pass(40..150);
 }
 
 #[test]

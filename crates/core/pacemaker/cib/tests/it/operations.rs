@@ -25,7 +25,7 @@ fn generated_requests_match_upstream() {
 }
 
 #[test]
-#[ignore = "needs upstream's scheduler cases"]
+#[ignore = "long: needs upstream's scheduler cases"]
 fn requests_on_scheduler_cases_match_upstream() {
     compare_seeds(&with_scheduler_cases());
 }

@@ -104,7 +104,7 @@ fn results_are_cibadmins() {
 
 /// Covers the cases with old schemas and a sample of the others. `UPGRADE_CASES=all` covers all.
 #[test]
-#[ignore = "needs upstream's scheduler cases"]
+#[ignore = "long: needs upstream's scheduler cases"]
 fn scheduler_cases_are_upgraded_as_by_cibadmin() {
     let cases = testkit::scheduler_inputs();
     let all = std::env::var_os("UPGRADE_CASES").is_some();

@@ -32,7 +32,7 @@ enum Outcome {
 }
 
 #[test]
-#[ignore = "needs upstream's scheduler cases"]
+#[ignore = "long: needs upstream's scheduler cases"]
 fn undoing_the_root_causes_changes_the_golden_decisions() {
     let outcomes = outcomes(testkit::scheduler_inputs().into_iter().map(|file| {
         let cib = Document::parse(&std::fs::read(&file).unwrap()).unwrap();
