@@ -226,8 +226,8 @@ impl<'a> ChangeChecker<'a> {
         Ok(WriteAccess::Unspecified)
     }
 
-    /// [ACL-6] Children that the user may not write must keep their relative order. `children` are
-    /// the surviving children of one element, in their old order.
+    /// [ACL-6] Children of one kind that the user may not write must keep their relative order.
+    /// `children` are the surviving children of one element, in their old order.
     fn check_order(&self, children: &[(NodeRef<'a>, NodeRef<'a>)]) -> CheckResult<'a> {
         let Some(parent) = children.iter().find_map(|(_, new)| new.parent()) else { return Ok(()) };
         let positions: BTreeMap<NodeId, usize> =
@@ -237,7 +237,7 @@ impl<'a> ChangeChecker<'a> {
         if is_unchanged || mutant::active("ACL-6/remove") {
             return Ok(());
         }
-        let mut last_position = 0;
+        let mut last_positions = BTreeMap::new();
         for (old, new) in children {
             let rule = match self.before.write_access(*old)? {
                 WriteAccess::Writable => continue,
@@ -245,11 +245,13 @@ impl<'a> ChangeChecker<'a> {
                 WriteAccess::Unspecified => None,
                 WriteAccess::Denied(rule) => Some(rule),
             };
+            // crmsh moves a group's attribute sets before its members, whatever it changes.
+            let sections = ["instance_attributes", "meta_attributes", "utilization", "operations"];
+            let kind = sections.into_iter().find(|name| old.is(name));
             let index = position(*new);
-            if index < last_position {
+            if last_positions.insert(kind, index).is_some_and(|last| index < last) {
                 return Err(Violation::Forbidden(DeniedAction::Move, *old, rule));
             }
-            last_position = index;
         }
         Ok(())
     }

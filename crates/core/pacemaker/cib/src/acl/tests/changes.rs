@@ -209,6 +209,25 @@ fn a_replaced_element_is_compared_with_its_old_content() {
     assert_eq!(check_change(&doc, replace("type=\"Dummy\"", "type=\"Other\"")), Ok(()));
 }
 
+/// [ACL-6]
+#[test]
+fn an_attribute_set_may_pass_a_member_but_no_set_of_its_kind() {
+    let mut doc = cib_for_alice("read /cib");
+    let group = doc.node(by_id(&doc, "a")).parent().unwrap().id();
+    for id in ["first", "second"] {
+        let set = Document::parse(format!("<meta_attributes id='{id}'/>").as_bytes()).unwrap();
+        doc.insert_copy(group, None, set.root()).unwrap();
+    }
+    let to_front = |id: &'static str| {
+        move |doc: &mut Document| {
+            let (set, member) = (by_id(doc, id), by_id(doc, "a"));
+            doc.reorder(set, Some(member)).unwrap();
+        }
+    };
+    assert_eq!(check_change(&doc, to_front("first")), Ok(()));
+    refusal(&doc, to_front("second"));
+}
+
 #[test]
 pub(super) fn what_is_not_his_keeps_its_order() {
     let before = |node: &'static str, other: &'static str| {
