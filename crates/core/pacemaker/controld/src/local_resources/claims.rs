@@ -1,5 +1,6 @@
 //! The controller's copy of the executor's claims, and the history entries that represent them.
 
+use agents::standard::SECRET;
 use cib_status::{ClaimEntry, MIGRATING_TO, OwedNotification};
 use claims::{Call, Claim, Ledger, Outcome, Role, SECOND_PROBE, State, same_parameters};
 use ha_xml::{NodeId, NodeRef};
@@ -11,7 +12,7 @@ use sansio::{Now, mutant};
 
 use crate::local_resources::entry::mark_pending;
 use crate::local_resources::link;
-use crate::local_resources::op::{ActiveOp, Agent, Op, Parameters, agent_of};
+use crate::local_resources::op::{ActiveOp, Agent, Op, Parameters, agent_of, is_op_parameter};
 use crate::local_resources::output::CibCall;
 use crate::local_resources::resources::{LocalResources, seconds};
 use crate::local_resources::xpath::quoted;
@@ -198,7 +199,7 @@ impl LocalResources {
         agent: &Agent,
     ) -> Option<Parameters> {
         let claim = self.claims.get(&probe.rsc).filter(|_| probe.is_probe())?;
-        let configured = probe.agent_parameters();
+        let mut configured = probe.agent_parameters();
         if same_parameters(&claim.parameters, &configured)
             || agent_of(claim) != *agent
             || agent.is_connection()
@@ -209,7 +210,10 @@ impl LocalResources {
         let mut claimed = probe.parameters.clone();
         claimed.retain(|name, _| !configured.contains_key(name));
         claimed.extend(claim.parameters.clone());
-        // A start can have extra parameters, so only a changed value shows a configuration change.
+        // A start or probe can have extra parameters, and a secret's value is unknown here, so these
+        // show no change of the configuration.
+        let is_secret = |name: &str| claim.parameters.get(name).is_some_and(|it| it == SECRET);
+        configured.retain(|name, _| !is_op_parameter(&probe.parameters, name) && !is_secret(name));
         let mut shared = claim.parameters.clone();
         shared.retain(|name, _| configured.contains_key(name));
         // After a refresh, a service that the new parameters find active needs no restart.

@@ -186,7 +186,8 @@ impl LocalResources {
 
     /// Records an action as pending in the CIB, so that a new DC knows of it.
     fn record_pending(&mut self, now: Now, op: &Op, agent: &Agent) {
-        let is_enabled = op.meta("record_pending").is_none_or(is_true);
+        // [LRM-17] Without an entry, the scheduler could not cancel a monitor that is confirmed already.
+        let is_enabled = op.meta("record_pending").is_none_or(is_true) || op.is_postponed();
         // A claim's entry is a pending probe already, and carries more information.
         if op.is_recorded() && is_enabled && !(op.is_probe() && self.claims.get(&op.rsc).is_some())
         {

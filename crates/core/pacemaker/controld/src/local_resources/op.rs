@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use agents::standard::SECRET;
 use claims::Claim;
 use ha_xml::NodeRef;
 use pcmk_proto::executor::{ActionResult, DataElement};
@@ -103,7 +104,7 @@ pub(crate) struct Op {
 
 impl Op {
     /// Reads an `<rsc_op>` of a transition graph. `task` is the name that the agent receives.
-    /// `started_with` replaces the configured parameters, but not the meta-attributes.
+    /// `started_with` replaces the resource's configured parameters, but not the operation's own.
     pub(crate) fn read(
         action: NodeRef<'_>,
         rsc: &str,
@@ -134,8 +135,7 @@ impl Op {
             interval_ms = 0;
         }
         if let Some(old) = started_with {
-            parameters.retain(|name, _| name.contains(META_PREFIX));
-            parameters.extend(old.clone());
+            parameters = for_instance(&parameters, old, task);
         }
         Self {
             rsc: rsc.to_owned(),
@@ -247,6 +247,26 @@ impl Op {
         let own = self.parameters.iter().filter(|(name, _)| !name.contains(META_PREFIX));
         own.map(|(name, value)| (name.clone(), value.clone())).collect()
     }
+}
+
+/// Whether the scheduler has listed a parameter as an instance attribute of the operation itself.
+pub(crate) fn is_op_parameter(parameters: &Parameters, name: &str) -> bool {
+    parameters.get("CRM_meta_op_parameters").is_some_and(|all| all.split(' ').any(|it| it == name))
+}
+
+/// [LRM-6] The parameters of an action on an instance that was started with `started_with`.
+fn for_instance(configured: &Parameters, started_with: &Parameters, task: &Task) -> Parameters {
+    // `cibsecret` may have removed a secret's file, and only a stop can run without it.
+    let is_former_secret = |name: &str| {
+        matches!(task, Task::Demote | Task::Notify)
+            && started_with.get(name).is_some_and(|value| value == SECRET)
+    };
+    let is_current = |name: &str| {
+        name.contains(META_PREFIX) || is_op_parameter(configured, name) || is_former_secret(name)
+    };
+    let former = started_with.iter().filter(|(name, _)| !is_former_secret(name));
+    let current = configured.iter().filter(|(name, _)| is_current(name));
+    former.chain(current).map(|(name, value)| (name.clone(), value.clone())).collect()
 }
 
 fn parse_timeout_ms(text: &str) -> Option<i32> {

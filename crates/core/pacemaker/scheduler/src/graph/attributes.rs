@@ -106,6 +106,11 @@ impl GraphBuilder<'_> {
         for (name, value) in &action.params {
             attributes.add_parameter(name, value);
         }
+        // [LRM-6] A node cannot tell these from the resource's parameters.
+        let own: Vec<&str> = action.params.iter().map(|(name, _)| &**name).collect();
+        if !own.is_empty() && self.cluster.verdict.is_planned {
+            attributes.set_meta("op_parameters", &own.join(" "));
+        }
         for (name, value) in params.iter().flat_map(|params| params.iter()) {
             attributes.add_parameter(name, value);
         }

@@ -586,3 +586,14 @@ fn a_held_guest_keeps_its_machine_and_gets_no_resources() {
     let plan = small.plan();
     assert!(plan[plan.find("app").unwrap()].assigned_node().is_none());
 }
+
+/// [LRM-6]
+#[test]
+fn an_action_lists_the_instance_attributes_of_its_operation() {
+    let traced = "<operations><op id='o' name='start' interval='0'><instance_attributes id='i'>\
+                  <nvpair id='t' name='trace_ra' value='1'/></instance_attributes></op></operations>";
+    for (planner, expected) in [("", None), (PLANNED, Some("trace_ra"))] {
+        let plan = without_probes(1).primitive("app", &[], traced).status(planner).plan();
+        assert_eq!(plan.graph().synapses[0].actions[0].meta("op_parameters"), expected);
+    }
+}

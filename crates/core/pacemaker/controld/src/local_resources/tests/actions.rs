@@ -321,6 +321,36 @@ pub(super) fn an_action_on_an_instance_gets_its_parameters() {
     }
 }
 
+/// [LRM-6]
+#[test]
+fn an_action_on_an_instance_keeps_its_own_parameters_and_needs_no_former_secret() {
+    for task in ["demote", "notify"] {
+        let mut bench = Bench::new();
+        bench.execute("start", "port='80' key='lrm://'");
+        bench.complete_metadata(AGENT);
+        bench.exit_agent(0);
+        bench.execute(task, "port='81' root='/b' key='k' trace='1' CRM_meta_op_parameters='trace'");
+        bench.settle();
+        let value = |name: &str| {
+            let found = bench.agents[0].env.iter().find(|it| it.0 == format!("OCF_RESKEY_{name}"));
+            found.map_or("", |(_, value)| value.as_str())
+        };
+        assert_eq!(["port", "root", "key", "trace"].map(value), ["80", "", "k", "1"], "{task}");
+    }
+}
+
+/// [LRM-17]
+#[test]
+fn a_delayed_monitor_is_recorded_as_pending_despite_record_pending() {
+    for (delay_ms, is_recorded) in [(0, false), (30_000, true)] {
+        let mut bench = Bench::new().running();
+        let meta = "CRM_meta_interval='10000' CRM_meta_record_pending='false'";
+        bench.execute("monitor", &format!("{meta} CRM_meta_start_delay='{delay_ms}'"));
+        let outputs = bench.outputs();
+        assert_eq!(outputs.iter().any(|it| it.starts_with("cib")), is_recorded, "{outputs:?}");
+    }
+}
+
 /// [LRM-14]
 #[test]
 pub(super) fn notifications_run_during_a_join() {

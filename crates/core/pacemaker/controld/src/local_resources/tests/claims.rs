@@ -30,6 +30,17 @@ pub(super) fn a_restarted_controller_reports_and_probes_the_claimed_service() {
     assert_eq!(shown_claim(&mut bench), None);
 }
 
+/// [CLAIM-5] A result with the claim's parameters would show a change, and cause a restart.
+#[test]
+fn a_probes_own_parameter_is_no_change_of_the_service() {
+    let mut bench = Bench::new().running();
+    bench.restart_controller();
+    let own = "trace='1' CRM_meta_op_parameters='trace'";
+    bench.execute("monitor", &format!("probe port='80' root='/a' key='secret' {own}"));
+    bench.complete_metadata(AGENT);
+    assert!(bench.agents[0].env.contains(&("OCF_RESKEY_trace".into(), "1".into())));
+}
+
 #[test]
 fn a_cleanup_frees_a_resource_whose_parameters_were_wrong() {
     let mut bench = Bench::new().running();
