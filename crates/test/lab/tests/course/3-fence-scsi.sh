@@ -8,6 +8,11 @@ registered_keys() {
     quietly n1 sg_persist --no-inquiry --in --read-keys "$nfs_disk" | grep -c '^ *0x'
 }
 
+# With Pacemaker 2.1.5, any unfencing of a slow node can fail with "No fence device", and the DC
+# retries it only at the next recheck. Systole must pass with the default interval.
+if [ "$COURSE_PACKAGE" = pacemaker ]; then
+    on n1 crm_attribute --name cluster-recheck-interval --update 60s
+fi
 clear_history
 on n1 pcs stonith disable power
 on n1 pcs stonith create disks fence_scsi "devices=$nfs_disk,$gfs_disk" pcmk_host_list=n1,n2,n3 \
@@ -21,13 +26,8 @@ on n1 pcs stonith fence n2
 on n2 "! $write"
 on n3 "$write"
 
-# With Pacemaker 2.1.5, the unfencing of a slow node can fail with "No fence device", and the DC
-# retries it only at the next recheck. Systole must pass with the default interval.
-recheck=(crm_attribute --name cluster-recheck-interval)
-[ "$COURSE_PACKAGE" != pacemaker ] || on n1 "${recheck[@]}" --update 60s
 virsh reset n2
 await "the unfencing of n2" quietly n2 "$write"
-[ "$COURSE_PACKAGE" != pacemaker ] || on n1 "${recheck[@]}" --delete
 settle
 assert_fenced_once n2
 
