@@ -60,26 +60,41 @@ pub(crate) fn plan(cluster: &Cluster, log_options: ScoreLogOptions, pins: &Layou
         revised = Some(phases::run(cluster.clone(), log_options, &exclusions));
     }
     let is_better = |revised: &Plan| {
+        // An abort can change whether a resource is blocked, and so reverse a move that depends on it.
+        let is_unstable = revised.has_stops() && !first.has_stops()
+            || revised.awaits_promotion_scores(&exclusions);
         revised.real_actions() != first.real_actions()
-            && !(revised.only_moves_more_than(&first) && first.is_valid_despite(&exclusions))
+            && !(is_unstable
+                && revised.runs_no_more_than(&first)
+                && first.is_valid_despite(&exclusions))
     };
     revised.filter(is_better).unwrap_or(first)
 }
 
 impl Plan {
-    /// Whether this plan moves resources although `other` stops none, without starting or promoting
-    /// more. A blocked resource's preferences apply again while its prerequisite is stopped, so an
-    /// abort during such a move would reverse it.
-    fn only_moves_more_than(&self, other: &Self) -> bool {
-        let stops = |plan: &Self| {
-            let mut actions = plan.graph.synapses.iter().flat_map(|synapse| &synapse.actions);
-            actions.any(|it| it.header.node.is_some() && it.header.operation == Task::Stop)
+    fn has_stops(&self) -> bool {
+        let mut actions = self.graph.synapses.iter().flat_map(|synapse| &synapse.actions);
+        actions.any(|it| it.header.node.is_some() && it.header.operation == Task::Stop)
+    }
+
+    /// Whether this plan runs as many instances of each resource as `other`, and promotes no more.
+    fn runs_no_more_than(&self, other: &Self) -> bool {
+        self.outcome().values().zip(other.outcome().values()).all(|(own, other)| {
+            own.nodes.len() == other.nodes.len() && own.promoted.len() <= other.promoted.len()
+        })
+    }
+
+    /// Whether resources are blocked only by the promotion of clones that are about to start. Their
+    /// agents have yet to set the promotion scores.
+    fn awaits_promotion_scores(&self, exclusions: &Exclusions) -> bool {
+        let starts = |instance: &RscIdx| {
+            let rsc = first_primitive(self, *instance);
+            self[rsc].running_on.is_empty() && !self.nodes_afterwards(rsc).is_empty()
         };
-        stops(self)
-            && !stops(other)
-            && self.outcome().values().zip(other.outcome().values()).all(|(own, other)| {
-                own.nodes.len() == other.nodes.len() && own.promoted.len() <= other.promoted.len()
-            })
+        let is_awaited = |(first, role): &Prerequisite| {
+            *role == Role::Promoted && self[*first].children.iter().any(starts)
+        };
+        !exclusions.blocked.is_empty() && exclusions.blocked.values().all(is_awaited)
     }
 
     /// Whether this plan needs none of the exclusions to meet the mandatory constraints: they only

@@ -154,7 +154,7 @@ impl Plan {
     }
 
     /// Where a primitive is active once the graph has been executed.
-    fn nodes_afterwards(&self, rsc: RscIdx) -> Vec<NodeIdx> {
+    pub(crate) fn nodes_afterwards(&self, rsc: RscIdx) -> Vec<NodeIdx> {
         let is_executed = |task, node| {
             self.latest_action(rsc, &task, Some(node)).is_some_and(|idx| {
                 let action = &self.actions[idx];

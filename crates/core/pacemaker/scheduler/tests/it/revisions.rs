@@ -91,3 +91,23 @@ fn a_blocked_resource_does_not_change_where_another_is_promoted() {
     let actions = small.status(PLANNED).actions();
     assert!(actions.iter().any(|it| it.ends_with("_promote_0 one")), "{actions:?}");
 }
+
+/// Otherwise the move would be abandoned whenever it has stopped the clone, whose agent deletes its
+/// promotion score then, and would begin again once the clone has restarted.
+#[test]
+fn a_resource_that_waits_for_a_starting_clone_keeps_its_influence() {
+    let small = |role| {
+        let meta = [("promotable", "true"), ("target-role", role)];
+        without_probes(2)
+            .resource(&collective("clone", "dbs", &meta, &primitive("db", &[], "")))
+            .primitive("base", &[], "")
+            .primitive("app", &[], "")
+            .constraint("<rsc_order id='o' first='dbs' first-action='promote' then='app' then-action='start'/>")
+            .constraint("<rsc_colocation id='k' rsc='app' with-rsc='base' score='INFINITY'/>")
+            .constraint(&location("app", "two", "100"))
+            .ran(0, "base", "start", 0)
+            .status(PLANNED)
+    };
+    let moves = |role| changes(&small(role)).contains(&"base_start_0 two".to_owned());
+    assert_eq!(["Started", "Stopped"].map(moves), [true, false]);
+}
