@@ -179,11 +179,17 @@ impl Plan {
         if affects_others && !mutant::active("SCHED-39/weaken") {
             blocked.extend(self.blocked_by_orders());
         }
+        // A one-way order blocks new instances, but leaves the active ones running.
+        let staying = primitives(self).into_iter().filter(|rsc| !self.ends_up_stopped(*rsc));
+        let staying: BTreeSet<_> = staying
+            .filter(|rsc| !blocked.is_empty() && self[self.uber_parent(*rsc)].as_clone().is_some())
+            .flat_map(|rsc| self[rsc].running_on.iter().map(move |node| (&self[rsc].def.id, *node)))
+            .collect();
         for (rsc, node, first) in blocked {
             let is_per_node = is_true(self[self.uber_parent(rsc)].meta("interleave"));
             let nodes = if is_per_node { std::slice::from_ref(&node) } else { &self.node_order };
             let id = &self[first_primitive(self, rsc)].def.id;
-            for node in nodes {
+            for node in nodes.iter().filter(|node| !staying.contains(&(id, **node))) {
                 exclusions.blocked.entry((Arc::clone(id), *node)).or_insert(first);
             }
         }

@@ -7,7 +7,6 @@ use sched_model::sort::merge_sort;
 use sched_model::{LocationKind, NodeIdx, ResourceKind, Role, RscFlags, RscIdx};
 
 use super::Assigner;
-use super::primitive::force_stop;
 use crate::causes;
 use crate::common::nodes::preferred_nodes;
 use crate::common::resources::{host_of, instance_matches, instances_of, max_per_node, replicas};
@@ -134,12 +133,7 @@ impl Assigner<'_> {
             if let Some(container) = self.compatible_container(dependent, bundle) {
                 return self.apply_colocation(dependent, container, index);
             }
-            if mandatory {
-                self.because_of_colocation(index);
-                self.cluster.record_blocker(dependent);
-                force_stop(self.cluster, dependent);
-            }
-            return 0;
+            return if mandatory { self.deny_unpaired(dependent, index) } else { 0 };
         }
         let replicas = replicas(self.cluster, bundle);
         if !mandatory {

@@ -90,6 +90,25 @@ impl Assigner<'_> {
         -INFINITY
     }
 
+    /// Applies a mandatory colocation to an instance without a partner. [SCHED-90] If it concerns
+    /// only the promoted role, the instance may still run. Returns the change of its priority.
+    pub(super) fn deny_unpaired(&mut self, dependent: RscIdx, index: ColocationIdx) -> i32 {
+        let colocation = self.colocations[index].clone();
+        if colocation.dependent_role == Role::Promoted && self.cluster.verdict.is_planned {
+            return self.forbid_promotion_without(dependent, &[], &colocation);
+        }
+        if self.cluster[colocation.primary].kind() == ResourceKind::Clone {
+            self.cluster.reports.daemon_notice("pcmk__clone_apply_coloc_score", || {
+                let [id, clone] = [dependent, colocation.primary].map(|it| &self.cluster[it].id);
+                format!("{id} cannot run because it cannot interleave with any instance of {clone}")
+            });
+        }
+        self.because_of_colocation(index);
+        self.cluster.record_blocker(dependent);
+        force_stop(self.cluster, dependent);
+        0
+    }
+
     /// Applies a colocation whose primary is a clone. Returns the change of the dependent's
     /// priority.
     pub(super) fn colocate_with_clone(
@@ -117,18 +136,7 @@ impl Assigner<'_> {
             if let Some(instance) = self.colocation_partner(dependent, clone) {
                 return self.apply_colocation(dependent, instance, index);
             }
-            if mandatory {
-                self.cluster.reports.daemon_notice("pcmk__clone_apply_coloc_score", || {
-                    let (id, clone) = (&self.cluster[dependent].id, &self.cluster[clone].id);
-                    format!(
-                        "{id} cannot run because it cannot interleave with any instance of {clone}"
-                    )
-                });
-                self.because_of_colocation(index);
-                self.cluster.record_blocker(dependent);
-                force_stop(self.cluster, dependent);
-            }
-            return 0;
+            return if mandatory { self.deny_unpaired(dependent, index) } else { 0 };
         }
         if mandatory {
             let nodes: Vec<(NodeIdx, i32)> = self.cluster[clone]

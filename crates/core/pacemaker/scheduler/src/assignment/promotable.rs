@@ -171,6 +171,10 @@ impl Assigner<'_> {
         for owner in [instance, clone] {
             self.apply_promoted_locations(instance, owner, chosen);
         }
+        // [SCHED-90] An optional colocation only ranks the replicas of a bundle.
+        let stays_eligible = self.cluster[instance].priority >= 0
+            && self.cluster.is_bundled(instance)
+            && self.cluster.verdict.is_planned;
         for index in self.this_with(instance) {
             let primary = self.colocations[index].primary;
             self.apply_colocation(instance, primary, index);
@@ -178,6 +182,9 @@ impl Assigner<'_> {
             self.cluster.record_score_changes_recursive(instance);
         }
         let resource = &mut self.cluster[instance];
+        if stays_eligible && resource.priority > -INFINITY {
+            resource.priority = resource.priority.max(0);
+        }
         resource.sort_index = resource.priority;
         if next_role == Role::Promoted {
             resource.sort_index = INFINITY;

@@ -386,3 +386,28 @@ fn an_order_between_a_bundle_and_its_primitive_forms_no_loop() {
         assert_sequence(&small, &["db-podman-0_start_0", "p:0_start_0"]);
     }
 }
+
+/// [SCHED-90]
+#[test]
+fn an_optional_anti_colocation_leaves_a_replica_promoted() {
+    let small = beside_clone(
+        "<rsc_colocation id='k' rsc='db' rsc-role='Promoted' with-rsc='others' \
+         with-rsc-role='Promoted' score='-100'/>",
+    );
+    let actions = small.attribute(0, "standby", "on").actions();
+    assert!(actions.contains(&"p:0_promote_0 db-0".to_owned()), "{actions:?}");
+}
+
+/// [SCHED-90]
+#[test]
+fn a_replica_without_a_partner_runs_unpromoted() {
+    let single = bundle("podman", 1, 9).replace("'db'", "'main'").replace("\"p\"", "\"m\"");
+    let actions = beside_clone(
+        "<rsc_colocation id='k' rsc='db' rsc-role='Promoted' with-rsc='main' score='INFINITY'/>",
+    )
+    .resource(&single)
+    .constraint("<rsc_location id='l' rsc='main' node='one' score='-INFINITY'/>")
+    .actions();
+    let of_primitive = Vec::from_iter(actions.iter().filter(|it| it.starts_with("p:")));
+    assert_eq!(of_primitive, ["p:0_start_0 db-0", "p:1_promote_0 db-1", "p:1_start_0 db-1"]);
+}

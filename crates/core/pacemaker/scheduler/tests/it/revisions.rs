@@ -111,3 +111,16 @@ fn a_resource_that_waits_for_a_starting_clone_keeps_its_influence() {
     let moves = |role| changes(&small(role)).contains(&"base_start_0 two".to_owned());
     assert_eq!(["Started", "Stopped"].map(moves), [true, false]);
 }
+
+#[test]
+fn a_blocked_instance_does_not_stop_the_others() {
+    let members = primitive("a", &[], "") + &primitive("b", &[], "");
+    let small = without_probes(2)
+        .primitive("base", &[("target-role", "Stopped")], "")
+        .resource(&collective("clone", "pairs", &[], &collective("group", "pair", &[], &members)))
+        .constraint("<rsc_order id='o' first='base' then='pairs' symmetrical='false'/>")
+        .ran(1, "a", "start", 0)
+        .ran(1, "b", "start", 0)
+        .status(PLANNED);
+    assert_eq!(changes(&small), [""; 0]);
+}
