@@ -96,11 +96,18 @@ impl Claim {
     }
 }
 
+/// Whether a parameter is a CIB secret, whose value the executor reads from a file.
+pub fn is_secret(parameters: &Parameters, name: &str) -> bool {
+    parameters.get(name).is_some_and(|value| value == "lrm://")
+}
+
 /// Whether two sets of parameters name the same service. `crm_feature_set` and `OCF_CHECK_LEVEL`
-/// are ignored, because the scheduler adds them.
+/// are ignored, because the scheduler adds them. So is a CIB secret, whose value is unknown here.
 pub fn same_parameters(one: &Parameters, other: &Parameters) -> bool {
     let counts = |(name, _): &(&String, &String)| {
         !["crm_feature_set", "OCF_CHECK_LEVEL"].contains(&&***name)
+            && !is_secret(one, name)
+            && !is_secret(other, name)
     };
     one.iter().filter(counts).eq(other.iter().filter(counts))
 }

@@ -8,7 +8,7 @@ mod claim;
 mod ledger;
 pub mod xml;
 
-pub use claim::{Agent, Claim, Migration, Parameters, Role, State, same_parameters};
+pub use claim::{Agent, Claim, Migration, Parameters, Role, State, is_secret, same_parameters};
 pub use ledger::{Call, Ledger, MIGRATION_PENDING, MISSED_STOPS, Outcome, SECOND_PROBE};
 
 /// The mutations of the specification.

@@ -1,6 +1,5 @@
 //! The controller's copy of the executor's claims, and the history entries that represent them.
 
-use agents::standard::SECRET;
 use cib_status::{ClaimEntry, MIGRATING_TO, OwedNotification};
 use claims::{Call, Claim, Ledger, Outcome, Role, SECOND_PROBE, State, same_parameters};
 use ha_xml::{NodeId, NodeRef};
@@ -12,7 +11,9 @@ use sansio::{Now, mutant};
 
 use crate::local_resources::entry::mark_pending;
 use crate::local_resources::link;
-use crate::local_resources::op::{ActiveOp, Agent, Op, Parameters, agent_of, is_op_parameter};
+use crate::local_resources::op::{
+    ActiveOp, Agent, OP_PARAMETERS, Op, Parameters, agent_of, for_instance, is_op_parameter,
+};
 use crate::local_resources::output::CibCall;
 use crate::local_resources::resources::{LocalResources, seconds};
 use crate::local_resources::xpath::quoted;
@@ -190,52 +191,64 @@ impl LocalResources {
         self.withdraw_notifications(&op.rsc);
     }
 
-    /// [CLAIM-5] Chooses the parameters for the probe of a claimed resource. If the claim's
-    /// parameters differ from the configured ones, `probe` gets one set, and the other is returned
-    /// for a second probe.
+    /// [CLAIM-5] Chooses the parameters for the probe of a claimed resource, which `agent` runs. If
+    /// the claim differs from the configuration, `probe` checks one of them, and the other is
+    /// returned for a second probe.
     pub(crate) fn choose_probe_parameters(
         &self,
         probe: &mut Op,
         agent: &Agent,
-    ) -> Option<Parameters> {
+        configured_agent: Option<Agent>,
+    ) -> Option<(Agent, Parameters)> {
         let claim = self.claims.get(&probe.rsc).filter(|_| probe.is_probe())?;
-        let mut configured = probe.agent_parameters();
-        if same_parameters(&claim.parameters, &configured)
-            || agent_of(claim) != *agent
-            || agent.is_connection()
-            || mutant::active("CLAIM-5/weaken")
-        {
+        if agent_of(claim) != *agent || agent.is_connection() || mutant::active("CLAIM-5/weaken") {
             return None;
         }
-        let mut claimed = probe.parameters.clone();
-        claimed.retain(|name, _| !configured.contains_key(name));
-        claimed.extend(claim.parameters.clone());
-        // A start or probe can have extra parameters, and a secret's value is unknown here, so these
-        // show no change of the configuration.
-        let is_secret = |name: &str| claim.parameters.get(name).is_some_and(|it| it == SECRET);
-        configured.retain(|name, _| !is_op_parameter(&probe.parameters, name) && !is_secret(name));
+        let mut configured = probe.agent_parameters();
+        // The ledger accepts only the claim's own parameters as evidence.
+        let mut base = probe.parameters.clone();
+        base.remove(OP_PARAMETERS);
+        let claimed = for_instance(&base, &claim.parameters, &probe.action);
+        if let Some(other) = configured_agent.filter(|it| it != agent && !it.is_connection()) {
+            return Some((other, std::mem::replace(&mut probe.parameters, claimed)));
+        }
+        if same_parameters(&claim.parameters, &configured) {
+            return None;
+        }
+        // A start or probe can have extra parameters, which show no change of the configuration.
+        configured.retain(|name, _| !is_op_parameter(&probe.parameters, name));
         let mut shared = claim.parameters.clone();
         shared.retain(|name, _| configured.contains_key(name));
         // After a refresh, a service that the new parameters find active needs no restart.
         if claim.state == State::Refreshed || same_parameters(&shared, &configured) {
-            return Some(claimed);
+            return Some((agent.clone(), claimed));
         }
-        Some(std::mem::replace(&mut probe.parameters, claimed))
+        Some((agent.clone(), std::mem::replace(&mut probe.parameters, claimed)))
     }
 
     /// Runs the second probe if the first has found nothing. Returns whether it did.
     pub(crate) fn probe_again(&mut self, first: &Op) -> bool {
-        let at = (first.rsc.clone(), first.call_id);
+        let (rsc, at) = (&first.rsc, (first.rsc.clone(), first.call_id));
         let is_needed = found_nothing(first) && !first.is_deleted && self.is_ready();
-        let second =
-            self.active.get_mut(&at).filter(|_| is_needed).and_then(|it| it.second_probe.take());
-        let Some((mut parameters, active)) =
+        // While the claim stands, its agent must stay registered for the stop.
+        let is_possible = |active: &&mut ActiveOp| {
+            let second = active.second_probe.as_ref();
+            self.claims.get(rsc).is_none() || second.is_some_and(|it| it.0 == active.agent)
+        };
+        let second = self.active.get_mut(&at).filter(|_| is_needed).filter(is_possible);
+        let second = second.and_then(|it| it.second_probe.take());
+        let Some(((agent, mut parameters), active)) =
             second.and_then(|it| Some((it, self.active.remove(&at)?)))
         else {
             return false;
         };
-        parameters.insert(SECOND_PROBE.to_owned(), "true".to_owned());
-        self.link.execute(&mut self.out, ActiveOp { op: Op { parameters, ..active.op }, ..active });
+        if agent == active.agent {
+            parameters.insert(SECOND_PROBE.to_owned(), "true".to_owned());
+        } else {
+            self.replace_agent(rsc, &agent);
+        }
+        let op = Op { parameters, ..active.op };
+        self.link.execute(&mut self.out, ActiveOp { op, agent, ..active });
         true
     }
 

@@ -72,7 +72,7 @@ impl LocalResources {
             self.query_metadata(agent);
         }
         self.update_arrival(&op, agent);
-        let second_probe = self.choose_probe_parameters(&mut op, agent);
+        let second_probe = self.choose_probe_parameters(&mut op, agent, queued.agent());
         self.journal_start(&op, agent);
         self.announce_wait(now, &op);
         self.record_pending(now, &op, agent);

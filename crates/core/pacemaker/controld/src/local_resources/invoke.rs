@@ -141,6 +141,16 @@ impl LocalResources {
             .or_else(|| queued.agent())
     }
 
+    /// Registers a resource that is not active with another agent, before a probe.
+    pub(crate) fn replace_agent(&mut self, rsc: &str, agent: &Agent) {
+        self.unregister_silently(rsc, false);
+        self.link.register(&mut self.out, rsc, agent);
+        self.registered.insert(rsc.to_owned(), Registration::Registered(agent.clone()));
+        if self.should_query_metadata(agent, &Task::Monitor) {
+            self.query_metadata(agent);
+        }
+    }
+
     pub(crate) fn prefetch_registration(&mut self, rsc: &str) {
         if self.is_ready() && !self.registered.contains_key(rsc) {
             self.query_registration(rsc);

@@ -2,8 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use agents::standard::SECRET;
-use claims::Claim;
+use claims::{Claim, is_secret};
 use ha_xml::NodeRef;
 use pcmk_proto::executor::{ActionResult, DataElement};
 use pcmk_types::interval::interval_ms;
@@ -16,6 +15,9 @@ pub(crate) type Parameters = BTreeMap<String, String>;
 
 /// The prefix of meta-attributes among the parameters.
 const META_PREFIX: &str = "CRM_meta_";
+
+/// [LRM-6] The meta-attribute that lists the instance attributes of the operation itself.
+pub(crate) const OP_PARAMETERS: &str = "CRM_meta_op_parameters";
 
 /// An agent, as the executor and the CIB name it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -251,16 +253,17 @@ impl Op {
 
 /// Whether the scheduler has listed a parameter as an instance attribute of the operation itself.
 pub(crate) fn is_op_parameter(parameters: &Parameters, name: &str) -> bool {
-    parameters.get("CRM_meta_op_parameters").is_some_and(|all| all.split(' ').any(|it| it == name))
+    parameters.get(OP_PARAMETERS).is_some_and(|all| all.split(' ').any(|it| it == name))
 }
 
 /// [LRM-6] The parameters of an action on an instance that was started with `started_with`.
-fn for_instance(configured: &Parameters, started_with: &Parameters, task: &Task) -> Parameters {
+pub(crate) fn for_instance(
+    configured: &Parameters,
+    started_with: &Parameters,
+    task: &Task,
+) -> Parameters {
     // `cibsecret` may have removed a secret's file, and only a stop can run without it.
-    let is_former_secret = |name: &str| {
-        matches!(task, Task::Demote | Task::Notify)
-            && started_with.get(name).is_some_and(|value| value == SECRET)
-    };
+    let is_former_secret = |name: &str| *task != Task::Stop && is_secret(started_with, name);
     let is_current = |name: &str| {
         name.contains(META_PREFIX) || is_op_parameter(configured, name) || is_former_secret(name)
     };
@@ -288,8 +291,8 @@ pub(crate) struct ActiveOp {
     pub(crate) deletes_entry: bool,
     /// A recurring action has had its first result, so it has a history entry.
     pub(crate) has_result: bool,
-    /// The parameters with which a probe is repeated if it finds nothing.
-    pub(crate) second_probe: Option<Parameters>,
+    /// The agent and parameters with which a probe is repeated if it finds nothing.
+    pub(crate) second_probe: Option<(Agent, Parameters)>,
 }
 
 /// A result that waits for its agent's metadata before it is recorded.

@@ -41,6 +41,39 @@ fn a_probes_own_parameter_is_no_change_of_the_service() {
     assert!(bench.agents[0].env.contains(&("OCF_RESKEY_trace".into(), "1".into())));
 }
 
+/// [CLAIM-5] The configured agent may find the service that the former one does not.
+#[test]
+fn a_replaced_agent_is_followed_by_the_configured_one() {
+    let mut bench = Bench::new().running();
+    bench.restart_controller();
+    let probe = super::bench::action("web", "monitor", 0, "port='81'").replace("Web", "New");
+    bench.send("lrm_invoke", "tengine", None, &probe);
+    for (agent, port, code) in [("Web", "80", 7), ("New", "81", 0)] {
+        assert_eq!(port_of_next_agent(&mut bench), port);
+        assert!(bench.agents[0].env.contains(&("OCF_RESOURCE_TYPE".into(), agent.into())));
+        bench.exit_agent(code);
+    }
+    let history = bench.resources.history(bench.now).to_string();
+    assert!(history.contains("type=\"New\"") && history.contains("rc-code=\"0\""), "{history}");
+}
+
+/// [CLAIM-5] With a secret whose file is gone, the agent would not run.
+#[test]
+fn the_claimed_service_is_probed_without_a_former_secret() {
+    let mut bench = Bench::new();
+    bench.execute("start", "port='80' key='lrm://'");
+    bench.complete_metadata(AGENT);
+    bench.exit_agent(0);
+    bench.restart_controller();
+    bench.execute("monitor", "probe port='81' key='plain'");
+    assert_eq!(port_of_next_agent(&mut bench), "80");
+    assert!(bench.agents[0].env.contains(&("OCF_RESKEY_key".into(), "plain".into())));
+    bench.exit_agent(7);
+    bench.exit_agent(7);
+    bench.restart_controller();
+    assert_eq!(shown_claim(&mut bench), None);
+}
+
 #[test]
 fn a_cleanup_frees_a_resource_whose_parameters_were_wrong() {
     let mut bench = Bench::new().running();
