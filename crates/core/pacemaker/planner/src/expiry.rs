@@ -99,8 +99,11 @@ fn is_pending_action(entry: Entry<'_>) -> bool {
 /// [CTRL-40] The entries of failed actions that no other action has followed on this node.
 fn open_failures(history: History<'_>) -> Vec<NodeId> {
     let is_open = |failure: &Entry<'_>| {
+        // A demotion recovers only from a failed change of role. Otherwise a stop has yet to follow.
+        let is_role_change = matches!(failure.task(), Task::Promote | Task::Demote);
+        let recovers = |entry: Entry<'_>| is_role_change || entry.task() != Task::Demote;
         is_failed_action(*failure)
-            && !history.entries().any(|entry| is_later(entry, *failure))
+            && !history.entries().any(|entry| is_later(entry, *failure) && recovers(entry))
             && !mutant::active("CTRL-40/remove")
     };
     // A failure is recorded twice, as `_last_failure_0` and as `_last_0`.
@@ -173,6 +176,8 @@ pub(crate) mod tests {
         assert_eq!(postponed(&[failure("start", 1), last("start", 5, 1)]), both);
         assert_eq!(postponed(&[failure("start", 1), last("monitor", 4, 7)]), ["last_failure_0"]);
         assert_eq!(postponed(&[failure("start", 1), last("stop", 6, 0)]), [""; 0]);
+        assert_eq!(postponed(&[failure("start", 1), last("demote", 6, 0)]), ["last_failure_0"]);
+        assert_eq!(postponed(&[failure("promote", 1), last("demote", 6, 0)]), [""; 0]);
         assert_eq!(postponed(&[failure("monitor", 1), last("monitor", 5, 1)]), both);
         assert_eq!(postponed(&[failure("monitor", 5), last("monitor", 5, 5)]), [""; 0]);
         assert_eq!(postponed(&[last("start", 4, 0)]), [""; 0]);

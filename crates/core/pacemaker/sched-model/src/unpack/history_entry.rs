@@ -303,6 +303,11 @@ impl Cluster {
         let (role, clears_failure) = match op.task {
             Task::Monitor => {
                 self.ensure_active(rsc);
+                // [SCHED-91] The probe's entry may have replaced that of a demotion.
+                let is_unpromoted = op.interval_ms == 0 && op.rc == ocf::OK;
+                if is_unpromoted && last_failure.is_none() && self.verdict.is_planned {
+                    self.set_active(rsc);
+                }
                 let key = self.histories[op.entry].history_key();
                 return last_failure
                     .is_some_and(|failure| self.histories[failure].history_key() == key);

@@ -152,7 +152,7 @@ impl Plan {
             distinct(remedies.into_iter()).join(" ")
         } else if report.to.is_none() && lacks_node {
             "To run it, make another node available.".to_owned()
-        } else if (report.to.is_none() || report.cannot_start || self.lacks_promotion(rsc, &stated))
+        } else if (report.to.is_none() || report.cannot_start || self.lacks_promotion(rsc, stated))
             && !self.is_removed(rsc)
         {
             format!("To review its constraints, run `crm_resource -A -r {}`.", self[rsc].def.id)

@@ -107,7 +107,7 @@ impl GraphBuilder<'_> {
             attributes.add_parameter(name, value);
         }
         // [LRM-6] A node cannot tell these from the resource's parameters.
-        let own: Vec<&str> = action.params.iter().map(|(name, _)| &**name).collect();
+        let own: Vec<&str> = action.params.keys().map(|name| &**name).collect();
         if !own.is_empty() && self.cluster.verdict.is_planned {
             attributes.set_meta("op_parameters", &own.join(" "));
         }

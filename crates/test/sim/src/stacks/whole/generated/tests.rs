@@ -390,6 +390,8 @@ const RARE_SITUATIONS: &[(u64, &str)] = &[
     (50_767_080_677, "[SCHED-48] remove-after-stop and a move to a remote node"),
     (208_533, "[MIGRATE-6] an instance migrates while another one stops"),
     (212_169, "[SCHED-39] a move restarts a clone, which deletes its promotion scores"),
+    (214_104, "[SCHED-91] the probe of a claim follows a demotion"),
+    (214_589, "[CTRL-40] a demotion follows a failed start"),
     (209_875, "[SCHED-56] a node is fenced while a cloned group starts"),
     (50_767_073_226, "the only other member runs no Pacemaker, so a fencing fails"),
     (50_767_073_531, "[CLAIM-10] a start outlives the executor and the controller"),
