@@ -13,6 +13,9 @@ pub use self::masker::Masker;
 /// What is shown in place of a secret.
 pub const MASK: &str = "*****";
 
+/// The value of a CIB secret: a parameter whose real value `cibsecret` keeps in a file on each node.
+pub const CIB_SECRET: &str = "lrm://";
+
 /// A name that contains one of these strings denotes a secret in any context.
 const CERTAIN_PARTS: [&str; 5] = ["passw", "passphrase", "passcode", "secret", "credential"];
 /// A name also denotes a secret in any context if one of its words ends with one of these strings.

@@ -5,7 +5,8 @@ use std::ops::Range;
 
 use super::markup::{Tag, tags};
 use super::{
-    MASK, credential_ranges, is_certainly_secret_name, is_secret, is_secret_name, span_while,
+    CIB_SECRET, MASK, credential_ranges, is_certainly_secret_name, is_secret, is_secret_name,
+    span_while,
 };
 
 /// Shorter values, such as the 1 of `use_key=1`, would match all over the text.
@@ -194,7 +195,7 @@ fn match_offsets<'a>(text: &'a [u8], part: &'a [u8]) -> impl Iterator<Item = usi
 /// placeholder in the fencer's recording.
 fn is_placeholder(value: &[u8]) -> bool {
     let number = value.strip_prefix(b"secret-").filter(|it| (1..6).contains(&it.len()));
-    value == b"lrm://"
+    value == CIB_SECRET.as_bytes()
         || value.iter().all(|byte| *byte == b'*')
         || number.is_some_and(|it| it.iter().all(u8::is_ascii_digit))
 }

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use pcmk_types::Task;
+use pcmk_types::secret::CIB_SECRET;
 
 pub use pcmk_proto::executor::RegisteredAgent as Agent;
 
@@ -98,7 +99,7 @@ impl Claim {
 
 /// Whether a parameter is a CIB secret, whose value the executor reads from a file.
 pub fn is_secret(parameters: &Parameters, name: &str) -> bool {
-    parameters.get(name).is_some_and(|value| value == "lrm://")
+    parameters.get(name).is_some_and(|value| value == CIB_SECRET)
 }
 
 /// Whether two sets of parameters name the same service. `crm_feature_set` and `OCF_CHECK_LEVEL`

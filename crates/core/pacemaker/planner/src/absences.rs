@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use cib_status::{Held, History, Hold, NodeState, Selection, cluster_nodes, nodes};
 use ha_xml::NodeRef;
+use pcmk_types::secret::CIB_SECRET;
 use pcmk_types::{Task, ocf};
 
 use crate::guests::{guest_name, setting};
@@ -161,7 +162,7 @@ impl<'a> Parameters<'a> {
             set.xml_id()?;
             for pair in set.elements() {
                 let (name, value) = pair.attr("name").zip(pair.attr("value"))?;
-                if value == "lrm://" || found.get(name).is_some_and(|other| other != value) {
+                if value == CIB_SECRET || found.get(name).is_some_and(|other| other != value) {
                     return None;
                 }
                 found.0.push((name, value));

@@ -16,7 +16,7 @@ use crate::print::print_error;
 /// A secret is stored in `RESOURCE/PARAMETER` below this directory.
 pub(super) const DIRECTORY: &str = "/var/lib/pacemaker/lrm/secrets";
 /// The value that the CIB has instead of a secret.
-const PLACEHOLDER: &str = "lrm://";
+const PLACEHOLDER: &str = pcmk_types::secret::CIB_SECRET;
 
 /// A resource parameter that is a secret or is to become one.
 pub(super) struct Secret<'a> {

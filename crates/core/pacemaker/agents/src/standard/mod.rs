@@ -141,7 +141,7 @@ impl Agent<'_> {
 const OCF_VARIABLE_COUNT: usize = 7;
 
 /// The value that marks a parameter as a secret, which is stored in a file on each node.
-pub const SECRET: &str = "lrm://";
+pub const SECRET: &str = pcmk_types::secret::CIB_SECRET;
 
 /// The prefix of the exit reason that an OCF agent prints to stderr.
 pub const REASON_PREFIX: &str = "ocf-exit-reason:";

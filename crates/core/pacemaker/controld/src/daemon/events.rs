@@ -173,6 +173,10 @@ impl Controller {
             Purpose::CrashInput => self.scheduler().on_crash_input(reply),
             Purpose::ExpectedStates => self.dc_join().on_expected_states(reply),
             Purpose::JoinedNodes => self.dc_join().on_joined_nodes(reply),
+            Purpose::EpochTie => {
+                let restart = self.dc_join().on_epoch_raised(reply);
+                self.restart_round_if(restart.as_ref());
+            }
             Purpose::Sync(from) => {
                 let restart = self.dc_join().on_synced(&from, reply);
                 self.restart_round_if(restart.as_ref());

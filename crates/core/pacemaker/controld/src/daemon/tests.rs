@@ -2,6 +2,7 @@
 
 mod claims;
 mod deltas;
+mod epoch_tie;
 mod fenced;
 mod graphs;
 mod hostile;

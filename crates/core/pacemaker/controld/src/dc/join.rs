@@ -10,6 +10,7 @@
 mod admission;
 mod finalize;
 mod history;
+mod partitions;
 mod tickets;
 
 use std::collections::BTreeMap;
@@ -25,7 +26,7 @@ use sansio::{Mono, mutant};
 
 use self::admission::Admission;
 pub(crate) use self::finalize::RestartRound;
-use self::tickets::TicketSources;
+use self::partitions::Partitions;
 use super::transition::{Abort, Transition};
 use crate::executors::Executors;
 use crate::fsm::{Finalizing, Fsm, Signal, State};
@@ -45,7 +46,11 @@ const NEWCOMER_TIMEOUT: Duration = Duration::from_secs(10);
 pub(crate) struct JoinRound {
     id: i32,
     admission: Admission,
-    tickets: TicketSources,
+    partitions: Partitions,
+    /// The call ID of the query of ticket states for which the sync waits.
+    ticket_query: Option<i32>,
+    /// Whether a node was asked to raise its epoch since the last sync.
+    has_bumped: bool,
     /// The end of `join-integration-timeout`.
     deadline: Mono,
     /// Nodes that got an offer although they were fenced.
@@ -122,7 +127,7 @@ impl DcJoin<'_> {
         self.rt.log(Level::Debug, format!("Starting new join round join-{}", self.round.id));
         self.nodes.roster_mut().reset_joins();
         self.round.admission.start_round();
-        self.round.tickets = TicketSources::default();
+        (self.round.partitions, self.round.ticket_query) = (Partitions::default(), None);
         self.fsm.unset_dc(self.rt);
         for peer in self.nodes.peers() {
             self.offer(&peer, false);
@@ -228,7 +233,7 @@ impl DcJoin<'_> {
         let verdict = self.round.admission.admit(self.nodes, self.fsm.feature_set(), name, request);
         let (phase, expected) = match verdict {
             Ok(()) => {
-                self.round.tickets.record(name, request);
+                self.round.partitions.record(name, request);
                 (JoinPhase::Integrated, Expected::Member)
             }
             Err(rejection) => {

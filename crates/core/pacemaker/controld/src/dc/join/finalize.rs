@@ -58,8 +58,12 @@ impl DcJoin<'_> {
             return None;
         }
         let from = self.round.admission.best_node().unwrap_or(self.nodes.local_name()).to_owned();
+        if self.break_epoch_tie(&from) {
+            self.set_step(Finalizing::Syncing);
+            return None;
+        }
         // [CTRL-81] That CIB would replace the histories of the nodes that have already joined.
-        if !self.nodes.is_local(&from) && roster.count(JoinPhase::Confirmed) > 0 {
+        if !self.nodes.is_local(&from) && self.nodes.roster().count(JoinPhase::Confirmed) > 0 {
             let text =
                 format!("Repeating join-{round} with all nodes, because {from} has a newer CIB");
             self.rt.log(Level::Info, text);
@@ -89,7 +93,7 @@ impl DcJoin<'_> {
         if !reply.is_ok() {
             return self.on_sync_failed(from, reply);
         }
-        self.round.sync_retries = 0;
+        (self.round.sync_retries, self.round.has_bumped) = (0, false);
         self.restore_feature_set();
         self.set_step(Finalizing::Confirming);
         let checked = CHECKED.map(|phase| self.nodes.roster().in_phase(phase)).concat();

@@ -26,6 +26,8 @@ pub(crate) enum Purpose {
     JoinedNodes,
     /// Query the ticket states that must replace those of this node before its CIB is sent.
     Tickets(String),
+    /// Raise the epoch on one node of the quorate partition.
+    EpochTie,
     /// Send the CIB of this node to all nodes.
     Sync(String),
     /// Write the resource histories of these nodes, which have joined.
@@ -70,6 +72,7 @@ impl Purpose {
             Self::ExpectedStates
             | Self::DcOptions
             | Self::Tickets(_)
+            | Self::EpochTie
             | Self::Sync(_)
             | Self::RaiseFeatureSet
             | Self::History(_)
@@ -97,6 +100,7 @@ impl fmt::Display for Purpose {
             Self::SchedulerInput => f.write_str("Query of the scheduler input"),
             Self::CrashInput => f.write_str("Query of the CIB after the scheduler disconnected"),
             Self::ExpectedStates => f.write_str("Query of the expected node states"),
+            Self::EpochTie => f.write_str("Update of the quorate partition's epoch"),
             Self::Sync(from) => write!(f, "Sync of the CIB from {from}"),
             Self::History(nodes) => {
                 write!(f, "Update of the resource history of {}", nodes.join(", "))

@@ -1,0 +1,92 @@
+//! [CTRL-82] Keeps the configuration of the quorate partition if both partitions made as many changes.
+//!
+//! Their CIBs then have the same epoch, and `num_updates` only tells which partition had more status
+//! changes afterwards.
+
+use std::collections::BTreeMap;
+
+use cib::Operation;
+use ha_xml::NodeRef;
+use pcmk_types::boolean::is_true;
+use sansio::edge::Level;
+
+use super::{DcJoin, RestartRound};
+use crate::fsm::State;
+use crate::join::KEPT_QUORUM;
+use crate::links::cib::{CibReply, CibRequest, Purpose};
+use crate::message::data;
+use crate::nodes::{JoinPhase, Nodes};
+
+/// What a join request says about the partition in which its node has been.
+#[derive(Debug)]
+struct Report {
+    has_kept_quorum: bool,
+    /// `admin_epoch` and `epoch`
+    epochs: [Option<String>; 2],
+    /// The node that requested the last change of the configuration.
+    origin: Option<String>,
+}
+
+/// The reports of this round, by node name. Upstream's nodes send none.
+#[derive(Debug, Default)]
+pub(super) struct Partitions(BTreeMap<String, Report>);
+
+impl Partitions {
+    pub(super) fn record(&mut self, node: &str, request: NodeRef<'_>) {
+        let Some(has_kept_quorum) = request.attr(KEPT_QUORUM).map(is_true) else { return };
+        let value = |name| data(request)?.attr(name).map(str::to_owned);
+        let (epochs, origin) = (["admin_epoch", "epoch"].map(value), value("update-origin"));
+        self.0.insert(node.to_owned(), Report { has_kept_quorum, epochs, origin });
+    }
+
+    /// A node that has kept quorum, if `source` has not. A round lasts until the next election, so
+    /// a node that is not admitted now may have restarted since its request.
+    pub(super) fn quorate_instead_of(&self, source: &str, nodes: &Nodes) -> Option<&str> {
+        self.0.get(source).filter(|it| !it.has_kept_quorum)?;
+        let is_admitted = |name: &str| {
+            nodes.id_of(name).is_some_and(|it| nodes.roster().get(it).join >= JoinPhase::Integrated)
+        };
+        let mut reports = self.0.iter();
+        let found = reports.find(|(name, it)| it.has_kept_quorum && is_admitted(name));
+        found.map(|(name, _)| name.as_str())
+    }
+
+    /// Whether two nodes have reached the same epoch through different changes. A change reaches at
+    /// least the partition of its origin, so the last changes of two partitions differ in that.
+    fn have_diverged(&self, one: &str, other: &str) -> bool {
+        let reports = self.0.get(one).zip(self.0.get(other));
+        reports.is_some_and(|(one, other)| one.epochs == other.epochs && one.origin != other.origin)
+    }
+}
+
+impl DcJoin<'_> {
+    /// Raises the epoch on one quorate node, if only `num_updates` makes `best` win against it.
+    /// Nodes refuse a CIB with a lower version, so the DC cannot simply sync the quorate one.
+    /// Returns whether the sync must wait for the reply.
+    pub(super) fn break_epoch_tie(&mut self, best: &str) -> bool {
+        let partitions = &self.round.partitions;
+        let quorate = partitions.quorate_instead_of(best, self.nodes);
+        let quorate =
+            quorate.filter(|it| !self.round.has_bumped && partitions.have_diverged(best, it));
+        let Some(host) = quorate else { return false };
+        let text = format!(
+            "The configuration was changed in two partitions. Keeping that of {host}, which had \
+             quorum. Repeat the changes that were made on {best}, if they are still needed"
+        );
+        self.rt.log(Level::Warning, text);
+        let request = CibRequest { host: Some(host), ..CibRequest::new(Operation::Bump) };
+        self.cib.send(self.rt, request, Purpose::EpochTie);
+        self.round.has_bumped = true;
+        true
+    }
+
+    /// Repeats the round, in which the nodes report their versions again. After a failure, the
+    /// highest version wins.
+    pub(crate) fn on_epoch_raised(&mut self, reply: &CibReply) -> Option<RestartRound> {
+        if !reply.is_ok() {
+            self.rt.log(Level::Warning, format!("{} failed: {}", Purpose::EpochTie, reply.error()));
+        }
+        let is_joining = matches!(self.fsm.state(), State::Integration | State::Finalizing(_));
+        is_joining.then_some(RestartRound)
+    }
+}
