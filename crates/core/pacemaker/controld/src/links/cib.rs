@@ -160,6 +160,13 @@ impl CibLink {
         self.send_now(rt, request, purpose)
     }
 
+    /// Sends a request whose result the controller does not learn.
+    pub(crate) fn send_without_reply(&mut self, rt: &mut Runtime, request: CibRequest<'_>) {
+        let purpose = Purpose::Update(request.operation.to_string());
+        let call = self.send(rt, request.with(CallOptions::DISCARD_REPLY), purpose);
+        self.pending.remove(&call);
+    }
+
     fn send_now(&mut self, rt: &mut Runtime, request: CibRequest<'_>, purpose: Purpose) -> i32 {
         self.last_call = messaging::counter::next(self.last_call);
         let call = self.last_call;

@@ -519,6 +519,9 @@ impl Kit {
             Some("cib_query") => delta.as_ref().unwrap_or(&whole),
             _ => "",
         };
+        if attr(text, "cib_op").as_deref() == Some("cib_bump") {
+            return; // It is addressed to another node, which does not reply to a change.
+        }
         let is_sync = attr(text, "cib_op").as_deref() == Some("cib_sync");
         let rc = if is_sync { self.syncs.pop_front().unwrap_or(0) } else { 0 };
         let reply = format!(

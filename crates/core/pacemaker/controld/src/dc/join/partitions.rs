@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use cib::Operation;
+use cib::{CallOptions, Operation};
 use ha_xml::NodeRef;
 use pcmk_types::boolean::is_true;
 use sansio::edge::Level;
@@ -74,8 +74,11 @@ impl DcJoin<'_> {
              quorum. Repeat the changes that were made on {best}, if they are still needed"
         );
         self.rt.log(Level::Warning, text);
-        let request = CibRequest { host: Some(host), ..CibRequest::new(Operation::Bump) };
-        self.cib.send(self.rt, request, Purpose::EpochTie);
+        // A node never replies to another node's change, so a query shows when it is done.
+        let request = |operation| CibRequest { host: Some(host), ..CibRequest::new(operation) };
+        self.cib.send_without_reply(self.rt, request(Operation::Bump));
+        let query = request(Operation::Query).with(CallOptions::NO_CHILDREN);
+        self.cib.send(self.rt, query, Purpose::EpochTie);
         self.round.has_bumped = true;
         true
     }

@@ -26,7 +26,7 @@ pub(crate) enum Purpose {
     JoinedNodes,
     /// Query the ticket states that must replace those of this node before its CIB is sent.
     Tickets(String),
-    /// Raise the epoch on one node of the quorate partition.
+    /// Query the version of a node that was asked to raise its epoch.
     EpochTie,
     /// Send the CIB of this node to all nodes.
     Sync(String),
@@ -100,7 +100,7 @@ impl fmt::Display for Purpose {
             Self::SchedulerInput => f.write_str("Query of the scheduler input"),
             Self::CrashInput => f.write_str("Query of the CIB after the scheduler disconnected"),
             Self::ExpectedStates => f.write_str("Query of the expected node states"),
-            Self::EpochTie => f.write_str("Update of the quorate partition's epoch"),
+            Self::EpochTie => f.write_str("Query of the quorate partition's epoch"),
             Self::Sync(from) => write!(f, "Sync of the CIB from {from}"),
             Self::History(nodes) => {
                 write!(f, "Update of the resource history of {}", nodes.join(", "))
