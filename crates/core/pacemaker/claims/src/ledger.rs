@@ -232,10 +232,14 @@ impl Ledger {
         // The former parameters may be the very mistake that the administrator has corrected.
         let is_corrected = claim.state == State::Refreshed
             && probe.parameters.iter().any(|(name, _)| name == SECOND_PROBE);
+        let is_same_agent = claim.agent == *probe.agent;
         if !outcome.found_nothing() && !is_corrected {
+            // The refresh has given up the former agent, so the stop belongs to this one.
+            if claim.state == State::Refreshed && !is_same_agent {
+                self.claim(probe);
+            }
             return;
         }
-        let is_same_agent = claim.agent == *probe.agent;
         let is_same_service = is_same_agent
             && (same_parameters(&claim.parameters, &probe.agent_parameters())
                 || mutant::active("CLAIM-3/weaken"));
@@ -329,7 +333,7 @@ impl Outcome {
     }
 
     /// The role in which a probe has found the resource.
-    fn found_role(self) -> Option<Role> {
+    pub fn found_role(self) -> Option<Role> {
         match (self.status, self.exit) {
             (ExecStatus::Done, ocf::OK | ocf::DEGRADED) => Some(Role::Started),
             (ExecStatus::Done, ocf::PROMOTED | ocf::DEGRADED_PROMOTED | ocf::FAILED_PROMOTED) => {

@@ -1,19 +1,16 @@
 //! The controller's copy of the executor's claims, and the history entries that represent them.
 
 use cib_status::{ClaimEntry, MIGRATING_TO, OwedNotification};
-use claims::{Call, Claim, Ledger, Outcome, Role, SECOND_PROBE, State, same_parameters};
+use claims::{Call, Ledger, Outcome, Role, State};
 use ha_xml::{NodeId, NodeRef};
 use pcmk_proto::xml::XmlBuilder;
-use pcmk_types::key::{parse_transition_key, transition_key};
 use pcmk_types::{ExecStatus, Task, ocf};
 use sansio::edge::Level;
 use sansio::{Now, mutant};
 
 use crate::local_resources::entry::mark_pending;
 use crate::local_resources::link;
-use crate::local_resources::op::{
-    ActiveOp, Agent, OP_PARAMETERS, Op, Parameters, agent_of, for_instance, is_op_parameter,
-};
+use crate::local_resources::op::{Agent, Op, agent_of};
 use crate::local_resources::output::CibCall;
 use crate::local_resources::resources::{LocalResources, seconds};
 use crate::local_resources::xpath::quoted;
@@ -191,100 +188,6 @@ impl LocalResources {
         self.withdraw_notifications(&op.rsc);
     }
 
-    /// [CLAIM-5] Chooses the parameters for the probe of a claimed resource, which `agent` runs. If
-    /// the claim differs from the configuration, `probe` checks one of them, and the other is
-    /// returned for a second probe.
-    pub(crate) fn choose_probe_parameters(
-        &self,
-        probe: &mut Op,
-        agent: &Agent,
-        configured_agent: Option<Agent>,
-    ) -> Option<(Agent, Parameters)> {
-        let claim = self.claims.get(&probe.rsc).filter(|_| probe.is_probe())?;
-        if agent_of(claim) != *agent || agent.is_connection() || mutant::active("CLAIM-5/weaken") {
-            return None;
-        }
-        let mut configured = probe.agent_parameters();
-        // The ledger accepts only the claim's own parameters as evidence.
-        let mut base = probe.parameters.clone();
-        base.remove(OP_PARAMETERS);
-        let claimed = for_instance(&base, &claim.parameters, &probe.action);
-        if let Some(other) = configured_agent.filter(|it| it != agent && !it.is_connection()) {
-            return Some((other, std::mem::replace(&mut probe.parameters, claimed)));
-        }
-        if same_parameters(&claim.parameters, &configured) {
-            return None;
-        }
-        // A start or probe can have extra parameters, which show no change of the configuration.
-        configured.retain(|name, _| !is_op_parameter(&probe.parameters, name));
-        let mut shared = claim.parameters.clone();
-        shared.retain(|name, _| configured.contains_key(name));
-        // After a refresh, a service that the new parameters find active needs no restart.
-        if claim.state == State::Refreshed || same_parameters(&shared, &configured) {
-            return Some((agent.clone(), claimed));
-        }
-        Some((agent.clone(), std::mem::replace(&mut probe.parameters, claimed)))
-    }
-
-    /// Runs the second probe if the first has found nothing. Returns whether it did.
-    pub(crate) fn probe_again(&mut self, first: &Op) -> bool {
-        let (rsc, at) = (&first.rsc, (first.rsc.clone(), first.call_id));
-        let is_needed = found_nothing(first) && !first.is_deleted && self.is_ready();
-        // While the claim stands, its agent must stay registered for the stop.
-        let is_possible = |active: &&mut ActiveOp| {
-            let second = active.second_probe.as_ref();
-            self.claims.get(rsc).is_none() || second.is_some_and(|it| it.0 == active.agent)
-        };
-        let second = self.active.get_mut(&at).filter(|_| is_needed).filter(is_possible);
-        let second = second.and_then(|it| it.second_probe.take());
-        let Some(((agent, mut parameters), active)) =
-            second.and_then(|it| Some((it, self.active.remove(&at)?)))
-        else {
-            return false;
-        };
-        if agent == active.agent {
-            parameters.insert(SECOND_PROBE.to_owned(), "true".to_owned());
-        } else {
-            self.replace_agent(rsc, &agent);
-        }
-        let op = Op { parameters, ..active.op };
-        self.link.execute(&mut self.out, ActiveOp { op, agent, ..active });
-        true
-    }
-
-    /// [CLAIM-5] Keeps the probe of a claim from counting as a failure if it has only found another
-    /// role, or if the claim's parameters were wrong and an administrator has corrected them.
-    pub(crate) fn excuse_probe(&self, probe: &mut Op) {
-        if !probe.is_probe() || probe.status.is_none() {
-            return;
-        }
-        if probe.parameters.contains_key(SECOND_PROBE) && self.claims.get(&probe.rsc).is_none() {
-            probe.set_result(ocf::NOT_RUNNING, ExecStatus::Done, None);
-        }
-        let key = probe.transition_key.as_deref().and_then(parse_transition_key);
-        if let Some((action, number, ocf::PROMOTED, dc)) = key.filter(|_| probe.exit == ocf::OK) {
-            probe.transition_key = Some(transition_key(action, number, ocf::NOT_RUNNING, dc));
-        }
-    }
-
-    /// [CLAIM-3] Turns "not running" into a failure if an action was left unfinished, so that any
-    /// DC stops the resource before it starts it elsewhere.
-    pub(crate) fn distrust_probe(&self, probe: &mut Op) {
-        let claim = self.claims.get(&probe.rsc).filter(|_| found_nothing(probe));
-        let (cause, role) = match claim {
-            Some(Claim { state: State::Unfinished { action, .. }, role, .. }) => {
-                (format!("An earlier {} did not complete", action.as_str()), role)
-            }
-            Some(Claim { migration: Some(migration), role, .. }) => {
-                (format!("No stop has followed the migration to {}", migration.target), role)
-            }
-            _ => return,
-        };
-        let exit = if *role == Role::Promoted { ocf::FAILED_PROMOTED } else { ocf::UNKNOWN_ERROR };
-        let reason = format!("{cause}, so the resource must be stopped");
-        probe.set_result(exit, ExecStatus::Done, Some(&reason));
-    }
-
     /// [CLAIM-11] Reports to the DC how long a request may wait behind earlier actions of its
     /// resource.
     pub(crate) fn announce_wait(&mut self, now: Now, request: &Op) {
@@ -349,10 +252,10 @@ pub(crate) fn with_call(op: &Op, agent: &Agent, apply: impl FnOnce(&Call<'_>)) {
     });
 }
 
-fn outcome(op: &Op) -> Option<Outcome> {
+pub(super) fn outcome(op: &Op) -> Option<Outcome> {
     Some(Outcome { status: op.status?, exit: op.exit })
 }
 
-fn found_nothing(op: &Op) -> bool {
+pub(super) fn found_nothing(op: &Op) -> bool {
     op.is_probe() && outcome(op).is_some_and(Outcome::found_nothing)
 }

@@ -4,6 +4,7 @@
 use pcmk_types::boolean::is_true;
 use pcmk_types::codes::LegacyCode;
 use pcmk_types::key::op_key;
+use pcmk_types::secret::is_certainly_secret_name;
 use pcmk_types::{ExecStatus, Task, ocf};
 use sansio::edge::Level;
 use sansio::{Now, mutant};
@@ -43,6 +44,12 @@ impl LocalResources {
         let task = self.task_for_agent(queued.task(), agent);
         let migrating_parameters = self.migration_parameters(rsc, &task);
         let parameters = self.active_parameters(rsc, &task).or(migrating_parameters);
+        // [LRM-6] After a password has changed, the service may no longer accept the former one.
+        let parameters = parameters.filter(|former| {
+            let configured = || Op::read(action, rsc, &task, None).agent_parameters();
+            !(matches!(task, Task::Demote | Task::Notify)
+                && self.differ_only_in_credentials(agent, former, &configured()))
+        });
         let mut op = Op::read(action, rsc, &task, parameters.as_ref());
         self.log(
             Level::Notice,
@@ -139,6 +146,25 @@ impl LocalResources {
                 .is_some_and(|last| last.action == Task::Start && last.has_failed());
         let accepted = self.history.get(rsc).and_then(|record| record.started_with.as_ref());
         Some(accepted.filter(|_| is_rejected).unwrap_or(&claim.parameters).clone())
+    }
+
+    /// Whether two sets of parameters name the same service, apart from passwords and the
+    /// parameters that the agent marks as private.
+    pub(super) fn differ_only_in_credentials(
+        &self,
+        agent: &Agent,
+        one: &Parameters,
+        other: &Parameters,
+    ) -> bool {
+        let metadata = self.metadata.get(&agent.key());
+        let is_credential = |name: &str| {
+            metadata.and_then(|it| it.parameter(name)).is_some_and(|it| it.private)
+                || is_certainly_secret_name(name)
+        };
+        let [mut one, mut other] = [one.clone(), other.clone()];
+        one.retain(|name, _| !is_credential(name));
+        other.retain(|name, _| !is_credential(name));
+        claims::same_parameters(&one, &other)
     }
 
     /// The action's name for this agent. Since OCF 1.1, the action that applies changed parameters

@@ -35,6 +35,7 @@
 
 mod arrivals;
 mod cib;
+mod claim_probes;
 mod claims;
 mod connection;
 mod deletion;

@@ -293,6 +293,8 @@ pub(crate) struct ActiveOp {
     pub(crate) has_result: bool,
     /// The agent and parameters with which a probe is repeated if it finds nothing.
     pub(crate) second_probe: Option<(Agent, Parameters)>,
+    /// The failed result of the first probe, which is reported in place of this second one's.
+    pub(crate) first_failure: Option<Box<Op>>,
 }
 
 /// A result that waits for its agent's metadata before it is recorded.

@@ -42,7 +42,7 @@ impl LocalResources {
         if self.probe_again(&op) {
             return;
         }
-        self.excuse_probe(&mut op);
+        self.conclude_probe(&mut op);
         self.distrust_probe(&mut op);
         self.translate_status(&mut op);
         op.keeps_promotion = self.history.get(&op.rsc).is_some_and(|it| it.keeps_promotion(&op));

@@ -273,6 +273,7 @@ impl Executor {
     fn on_secret_error(&mut self, now: Now, id: OpId, event: &ChildEvent, why: &str) {
         let Some(op) = self.ops.get_mut(&id) else { return };
         let is_stop = op.action.eq_ignore_case(&Task::Stop);
+        let is_probe = op.action.eq_ignore_case(&Task::Monitor) && !op.recurs();
         let name = op.rsc.clone();
         if is_stop && !op.without_secrets {
             op.without_secrets = true;
@@ -294,7 +295,12 @@ impl Executor {
             timeout_ms: 0,
             kind: "Resource agent",
         };
-        self.complete_op(now, id, standard::interpret_exit(action, event));
+        let mut outcome = standard::interpret_exit(action, event);
+        // [CLAIM-2] For a probe, "invalid parameter" means "not running", but no agent has looked.
+        if is_probe && self.claims.ledger.get(&name).is_some() {
+            outcome.exit = ocf::UNKNOWN_ERROR;
+        }
+        self.complete_op(now, id, outcome);
     }
 
     /// Logs the last lines of what an agent wrote. The controller logs a failed action's output

@@ -416,3 +416,17 @@ fn a_status_that_the_dc_does_not_know_is_recorded_as_a_hard_error() {
         assert!(outputs.iter().any(|line| line.contains(recorded)), "{feature_set}: {outputs:?}");
     }
 }
+
+/// [LRM-6]
+#[test]
+fn a_demotion_gets_the_new_password_of_the_same_service() {
+    for (port, expected) in [("80", "new"), ("81", "secret")] {
+        let mut bench = Bench::new().running();
+        bench.execute("demote", &format!("port='{port}' root='/a' key='new'"));
+        bench.settle();
+        assert!(
+            bench.agents[0].env.contains(&("OCF_RESKEY_key".into(), expected.into())),
+            "{port}"
+        );
+    }
+}

@@ -89,6 +89,55 @@ fn a_cleanup_frees_a_resource_whose_parameters_were_wrong() {
     assert_eq!(shown_claim(&mut bench), None);
 }
 
+/// [CLAIM-5] The service may be running with the configured parameters.
+#[test]
+fn an_error_with_the_configured_parameters_is_a_failure() {
+    let mut bench = Bench::new().running();
+    bench.restart_controller();
+    bench.execute("monitor", "probe port='81' root='/a' key='secret'");
+    bench.complete_metadata(AGENT);
+    bench.exit_agent(7);
+    bench.exit_agent(1);
+    assert!(bench.outputs().last().is_some_and(|line| line.contains("monitor 0:1")));
+}
+
+/// [CLAIM-5]
+#[test]
+fn after_a_refresh_and_a_failed_probe_the_stop_finds_the_service() {
+    for (former_result, port) in [(0, "80"), (7, "81")] {
+        let mut bench = Bench::new().running();
+        bench.send(
+            "lrm_delete",
+            "crm_resource",
+            None,
+            &super::bench::action("web", "delete", 0, ""),
+        );
+        bench.execute("monitor", "probe port='81' root='/a' key='secret'");
+        bench.complete_metadata(AGENT);
+        bench.exit_agent(1);
+        bench.exit_agent(former_result);
+        assert!(bench.outputs().last().is_some_and(|line| line.contains("monitor 0:1")));
+        bench.execute("stop", "port='81' root='/a' key='secret'");
+        assert_eq!(port_of_next_agent(&mut bench), port);
+    }
+}
+
+/// [CLAIM-5] The monitor that follows in that transition would have the new parameters.
+#[test]
+fn a_service_with_former_parameters_aborts_the_transition() {
+    for (port, expected) in [("80", 0), ("81", 7)] {
+        let mut bench = Bench::new().running();
+        bench.restart_controller();
+        let parameters = format!("port='{port}' root='/a' key='secret'");
+        let probe = super::bench::action("web", "monitor", 0, &parameters);
+        bench.send("lrm_invoke", "tengine", None, &probe);
+        bench.complete_metadata(AGENT);
+        bench.exit_agent(0);
+        let history = bench.resources.history(bench.now).to_string();
+        assert!(history.contains(&format!("\"0:0;4:2:{expected}:dc\"")), "{history}");
+    }
+}
+
 #[test]
 fn a_probe_that_finds_a_claimed_promotion_ended_is_no_failure() {
     let mut bench = Bench::new().running();

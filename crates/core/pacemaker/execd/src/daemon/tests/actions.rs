@@ -186,6 +186,11 @@ fn a_stop_runs_also_without_its_secret() {
     let no_secret = || ChildEvent::NoSecret { why: "no file".into() };
     bench.input(Input::Child { child: start.child, event: no_secret() });
     assert!(bench.results()[0].ends_with("2/0 0"));
+    // [CLAIM-2] The start has left a claim, so a probe must not count as "not running".
+    bench.request(&secret("monitor"));
+    let probe = bench.spawned().remove(0);
+    bench.input(Input::Child { child: probe.child, event: no_secret() });
+    assert!(bench.results()[0].ends_with("1/0 0"));
     bench.request(&secret("stop"));
     let stop = bench.spawned().remove(0);
     bench.input(Input::Child { child: stop.child, event: no_secret() });
