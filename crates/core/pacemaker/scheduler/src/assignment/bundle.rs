@@ -1,7 +1,7 @@
 //! Assigns a bundle: first its containers, then each replica's IP address and connection, and then
 //! the primitive inside.
 
-use pcmk_types::score::{INFINITY, add_scores};
+use pcmk_types::score::INFINITY;
 use sched_model::resource::Replica;
 use sched_model::sort::merge_sort;
 use sched_model::{LocationKind, NodeIdx, ResourceKind, Role, RscFlags, RscIdx};
@@ -129,7 +129,11 @@ impl Assigner<'_> {
             && needs_promoted
             && colocation.dependent_role != Role::Promoted
             && self.cluster[dependent].is(RscFlags::UNASSIGNED);
-        if self.cluster[colocation.dependent].kind() > ResourceKind::Group && !follows_promotion {
+        // [SCHED-25] Pairing would keep the dependent away from one replica only.
+        let avoids_all = self.cluster.verdict.is_planned && colocation.score <= -INFINITY;
+        if self.cluster[colocation.dependent].kind() > ResourceKind::Group
+            && !(follows_promotion || avoids_all)
+        {
             if let Some(container) = self.compatible_container(dependent, bundle) {
                 return self.apply_colocation(dependent, container, index);
             }
@@ -137,9 +141,8 @@ impl Assigner<'_> {
         }
         let replicas = replicas(self.cluster, bundle);
         if !mandatory {
-            return replicas.iter().fold(0, |delta, replica| {
-                add_scores(delta, self.colocate_with_primary(dependent, replica.container, index))
-            });
+            let containers: Vec<_> = replicas.iter().map(|replica| replica.container).collect();
+            return self.colocate_with_each(dependent, &containers, index);
         }
         let hosts: Vec<(NodeIdx, i32)> = replicas
             .iter()

@@ -152,8 +152,28 @@ impl Assigner<'_> {
             return self.forbid_promotion_without(dependent, &nodes, &colocation);
         }
         let instances = self.cluster[clone].children.clone();
-        instances.into_iter().fold(0, |delta, instance| {
-            add_scores(delta, self.colocate_with_primary(dependent, instance, index))
-        })
+        self.colocate_with_each(dependent, &instances, index)
+    }
+
+    /// Applies a colocation with each instance of a clone or bundle, and returns the change of the
+    /// dependent's priority.
+    pub(super) fn colocate_with_each(
+        &mut self,
+        dependent: RscIdx,
+        instances: &[RscIdx],
+        index: ColocationIdx,
+    ) -> i32 {
+        let original = self.cluster[dependent].allowed.clone();
+        let checkpoint = self.cluster.score_checkpoint(dependent);
+        self.has_rolled_back = false;
+        let delta = instances.iter().fold(0, |delta, instance| {
+            add_scores(delta, self.colocate_with_primary(dependent, *instance, index))
+        });
+        // [SCHED-93] Otherwise the dependent would follow the instance with the highest number.
+        if self.has_rolled_back && self.cluster.verdict.is_planned {
+            self.cluster[dependent].allowed = original;
+            self.cluster.rollback_score_history(dependent, checkpoint);
+        }
+        delta
     }
 }

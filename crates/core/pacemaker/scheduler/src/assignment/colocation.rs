@@ -228,6 +228,7 @@ impl Assigner<'_> {
             self.because_of_colocation(index);
             self.cluster.record_score_changes(dependent);
         } else {
+            self.has_rolled_back = true;
             log_rollback(self.cluster, dependent, primary);
         }
     }
@@ -364,7 +365,12 @@ impl Assigner<'_> {
             if entry.score == VETOED {
                 continue;
             }
-            let new = add_scores(weighted_score(factor, score), entry.score);
+            let mut change = weighted_score(factor, score);
+            // [SCHED-92] The dependent's ban only breaks a tie between the primary's nodes.
+            if factor < 0.0 && score < 0 && self.cluster.verdict.is_planned {
+                change = change.min(1);
+            }
+            let new = add_scores(change, entry.score);
             if walk.nonnegative && new < 0 && entry.score >= 0 {
                 if entry.score > 0 {
                     entry.score = VETOED;

@@ -73,6 +73,8 @@ struct Assigner<'a> {
     /// Set while the later members of a simple group are being assigned.
     group_tail: Option<GroupTail>,
     chains: ChainSums,
+    /// Set when an optional colocation is dropped because it would leave its dependent no node.
+    has_rolled_back: bool,
 }
 
 impl<'a> Assigner<'a> {
@@ -95,6 +97,7 @@ impl<'a> Assigner<'a> {
             walks: WalkBudget::default(),
             group_tail: None,
             chains: ChainSums::default(),
+            has_rolled_back: false,
         }
     }
 
