@@ -20,6 +20,9 @@ use crate::syscall;
 
 /// The default parent of the connection directories.
 pub(crate) const SHM_ROOT: &str = "/dev/shm";
+/// The parents of the connection directories while [`SHM_ROOT`] is full: for a server that runs as
+/// root, and for one that runs as the cluster user.
+const SPARE_ROOTS: [&str; 2] = ["/run", "/run/crm"];
 /// The prefix of the file names in a connection directory.
 pub(crate) const PREFIX: &str = "qb";
 /// At most this many files are removed from a directory. The server creates far fewer, so any more
@@ -101,6 +104,21 @@ impl Drop for Directory {
     }
 }
 
+/// The directory that this process uses while [`SHM_ROOT`] is full.
+pub(crate) fn spare_root() -> &'static Path {
+    Path::new(SPARE_ROOTS[usize::from(!nix::unistd::geteuid().is_root())])
+}
+
+/// The root below which a client opens a file that the server has named: `usual`, unless the file
+/// is in a connection directory of a spare root. Those roots also hold other programs' files.
+fn root_of<'a>(name: &str, usual: &'a Path) -> &'a Path {
+    let has_file = |root: &&Path| {
+        let parts = components(root, name).unwrap_or_default();
+        matches!(&parts[..], [directory, _] if server_pid(directory.as_ref()).is_some())
+    };
+    SPARE_ROOTS.into_iter().map(Path::new).find(has_file).unwrap_or(usual)
+}
+
 /// Removes the directories `qb-<pid>-...` of dead servers from `root`, which is usually `/dev/shm`,
 /// and returns their number. Symbolic links and other names are left alone.
 pub fn reap(root: &Path) -> io::Result<usize> {
@@ -163,7 +181,8 @@ fn directory_flags() -> OFlag {
 ///
 /// The file must be a regular file with one link and at least `len` bytes. It must be directly in a
 /// subdirectory of `root` or, for older servers, in `root` itself. Its owner must be the user
-/// `server`, user 0 or the client. No symbolic link below `root` is followed.
+/// `server`, user 0 or the client. No symbolic link below `root` is followed. A connection directory
+/// may also be in a spare root.
 pub(crate) fn open_server_file(
     root: &Path,
     name: &str,
@@ -172,6 +191,7 @@ pub(crate) fn open_server_file(
 ) -> io::Result<File> {
     let refuse =
         |reason: &str| io::Error::new(io::ErrorKind::PermissionDenied, format!("{name}: {reason}"));
+    let root = root_of(name, root);
     let parts = components(root, name)
         .ok_or_else(|| refuse("not a path in the shared memory directory"))?;
     let flags = OFlag::O_PATH | OFlag::O_DIRECTORY | OFlag::O_CLOEXEC;
@@ -214,6 +234,7 @@ fn components(root: &Path, name: &str) -> Option<Vec<String>> {
 /// Removes the directory that contains the file `name`, after its server has died. The directory's
 /// name must have that server's process ID.
 pub(crate) fn remove_dead_server_directory(root: &Path, name: &str, server: u32) {
+    let root = root_of(name, root);
     let Some(parts) = components(root, name) else { return };
     let [dir, _] = parts.as_slice() else { return };
     if server_pid(dir.as_ref()) != Some(server) {

@@ -3,6 +3,7 @@
 use std::io;
 use std::os::fd::{AsRawFd, RawFd};
 use std::os::unix::net::UnixStream;
+use std::path::Path;
 use std::time::Instant;
 
 use sansio::edge::Credentials;
@@ -10,7 +11,7 @@ use sansio::wire::Malformed;
 
 use super::config::ServerConfig;
 use crate::access::{FileAccess, Peer};
-use crate::directory::Directory;
+use crate::directory::{self, Directory};
 use crate::message::{
     self, CONNECTION_REQUEST_SIZE, ConnectionRequest, ConnectionResponse,
     encode_connection_response,
@@ -109,9 +110,8 @@ impl Handshake {
     ) -> Result<(UnixStream, ServerChannels, Directory, u32), (Self, io::Error)> {
         let max_msg_size = received.request.max_msg_size.max(config.min_buffer_size);
         let socket_fd: RawFd = self.stream.as_raw_fd();
-        let created = (|| {
+        let create_in = |root: &Path| -> io::Result<_> {
             syscall::set_pass_credentials(&self.stream, false)?;
-            let root = &config.shm_root;
             let mut directory = Directory::create(root, peer.credentials.pid, socket_fd)?;
             let setup = ChannelSetup {
                 service: &config.service,
@@ -123,7 +123,12 @@ impl Handshake {
             let created = ServerChannels::create(config.transport, &setup)?;
             directory.hand_over(peer, access, config.transport == Transport::Shm)?;
             Ok((created, directory))
-        })();
+        };
+        // Without new connections, a node could neither become the DC nor start a fence device.
+        let created = create_in(&config.shm_root).or_else(|error| match error.kind() {
+            io::ErrorKind::StorageFull => create_in(directory::spare_root()).or(Err(error)),
+            _ => Err(error),
+        });
         let ((channels, mut response), directory) = match created {
             Ok(created) => created,
             Err(e) => return Err((self, e)),

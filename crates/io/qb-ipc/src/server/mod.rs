@@ -129,6 +129,8 @@ impl Server {
                 tracing::warn!("Cannot remove stale IPC directories in {directory}: {e}");
             }
         }
+        // The spare root may not exist, and is rarely used.
+        let _ = directory::reap(directory::spare_root());
         let address = config.naming.service(&config.service)?;
         let path = config.naming.path(&config.service);
         if let Some(path) = &path {
