@@ -98,7 +98,10 @@ pub(super) fn without_privileges(cib: &Document, salt: u64) -> NodeFacts {
     // The header of a disk overrides the file, and only root can read it.
     let sbd = file.and_then(|file| sbd(Some(&file)).ok()).filter(|it| it.disks.is_empty());
     let agents = missing.map(|agent| (inspect::audit::agent_name(agent), None)).collect();
-    NodeFacts { agents, sbd, ..public_facts(conf.as_ref(), salt) }
+    let mut facts = NodeFacts { agents, sbd, ..public_facts(conf.as_ref(), salt) };
+    // The status page's unit mounts everything read-only.
+    facts.disks.iter_mut().for_each(|disk| disk.is_read_only = false);
+    facts
 }
 
 fn public_facts(conf: Option<&corosync_conf::Document>, salt: u64) -> NodeFacts {
@@ -315,8 +318,9 @@ fn disks() -> Vec<DiskFacts> {
                 space.files_available(),
             ),
             free_mib: space.blocks_available().saturating_mul(space.fragment_size()) >> 20,
+            is_read_only: space.flags().contains(nix::sys::statvfs::FsFlags::ST_RDONLY),
         };
-        Some((std::fs::metadata(path).ok()?.dev(), facts))
+        Some(((std::fs::metadata(path).ok()?.dev(), facts.is_read_only), facts))
     });
     by_device.collect::<BTreeMap<_, _>>().into_values().collect()
 }

@@ -105,6 +105,7 @@ pub struct DiskFacts {
     pub inodes_percent: u64,
     /// The space that is left for unprivileged users.
     pub free_mib: u64,
+    pub is_read_only: bool,
 }
 
 /// The settings of sbd.

@@ -1,5 +1,6 @@
 //! The errors of `crm_resource`, their exit statuses, and how they are printed.
 
+use nix::errno::Errno;
 use pcmk_types::codes::{ExitCode, ReturnCode};
 use sched_model::FeatureSetTooNew;
 
@@ -83,6 +84,9 @@ pub(super) enum CommandError {
     /// A failure with no message of its own. The command has printed any details.
     #[error("Error performing operation: {}", .0.text())]
     Failed(ExitCode),
+    /// The CIB manager cannot store a change. The exit status alone would not name the cause.
+    #[error("Error performing operation: {}", .0.text())]
+    Disk(ReturnCode),
     /// `--lifetime` is not a duration. The command has printed that, and nothing is added.
     #[error("invalid lifetime")]
     InvalidLifetime,
@@ -136,7 +140,9 @@ pub(super) enum CommandError {
 
 impl From<ReturnCode> for CommandError {
     fn from(code: ReturnCode) -> Self {
-        Self::Failed(code.exit())
+        let is_disk = [Errno::EIO, Errno::ENOSPC, Errno::EROFS, Errno::EDQUOT]
+            .contains(&Errno::from_raw(code.0));
+        if is_disk { Self::Disk(code) } else { Self::Failed(code.exit()) }
     }
 }
 
@@ -145,9 +151,10 @@ impl CommandError {
         match self {
             Self::Usage(_) | Self::InvalidLifetime => ExitCode::USAGE,
             Self::Failed(code) => *code,
-            Self::ConnectCib(code) | Self::RereadCib(code) | Self::ConnectController(code) => {
-                code.exit()
-            }
+            Self::Disk(code)
+            | Self::ConnectCib(code)
+            | Self::RereadCib(code)
+            | Self::ConnectController(code) => code.exit(),
             Self::ReadXmlFile(_) => ReturnCode::CIB_CORRUPT.exit(),
             Self::Unpack(_) | Self::Explain(_) => ExitCode::CONFIG,
             Self::CloneInstance { .. } => ExitCode::INVALID_PARAM,
@@ -170,7 +177,9 @@ impl CommandError {
     pub(super) fn print(&self, output: &mut Output) {
         match self {
             Self::InvalidLifetime => {}
-            Self::Usage(_) | Self::Failed(_) => output.error(&format!("crm_resource: {self}")),
+            Self::Usage(_) | Self::Failed(_) | Self::Disk(_) => {
+                output.error(&format!("crm_resource: {self}"))
+            }
             _ => output.error(&format!("crm_resource: {self}\n{}", Self::Failed(self.exit_code()))),
         }
     }

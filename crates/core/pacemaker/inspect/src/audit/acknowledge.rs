@@ -12,7 +12,8 @@ pub(crate) const PROPERTY: &str = "systole-acknowledge";
 pub const CODES: &[&str] = &[
     "agent-differs", "agent-missing", "clock-skew", "cloned-filesystem", "colocation-without-order",
     "configuration-warning", "consensus-timeout", "constraint-on-member", "corosync-conf-differs",
-    "decision-differs", "disk-full", "dlm-quorum-policy", "duplicate-parameter", "fail-count",
+    "decision-differs", "disk-full", "disk-read-only", "dlm-quorum-policy", "duplicate-parameter",
+    "fail-count",
     "fence-device-failed", "fence-race", "fencing-disabled", "fencing-failed", "fencing-level",
     "ignored-setting", "invalid-configuration", "invalid-operation", "key-differs", "key-exposed",
     "leftover-constraint", "link-down", "maintenance", "missing-monitor", "missing-parameter",

@@ -168,6 +168,11 @@ fn check_machine(node: &str, facts: &NodeFacts, report: &mut Report) {
         );
     }
     for disk in &facts.disks {
+        if disk.is_read_only {
+            let message = format!("The file system of {} on {node} is read-only.", disk.path);
+            let remedy = "Look for disk errors in the kernel's log, and mount it writable again.";
+            report.warn("disk-read-only", node, message, remedy);
+        }
         let usage = if disk.used_percent >= USED_MAX_PERCENT && disk.free_mib < AMPLE_MIB {
             format!("is {}% full, with {} MiB left", disk.used_percent, disk.free_mib)
         } else if disk.inodes_percent >= USED_MAX_PERCENT {
