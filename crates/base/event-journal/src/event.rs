@@ -116,6 +116,11 @@ pub enum Event {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         bundles: Option<Vec<String>>,
     },
+    /// These primitives have left the configuration, or at least their clone or bundle.
+    ServicesRemoved {
+        deleted: Vec<String>,
+        uncloned: Vec<String>,
+    },
     /// The scheduler has planned changes.
     Decision(Decision),
     /// The DC withholds actions until a doubt is resolved.
@@ -295,6 +300,9 @@ pub struct Fencing {
     pub client: String,
     /// The node of the client.
     pub origin: String,
+    /// Whether an administrator has confirmed that the target is down, in place of a device.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub is_manual: bool,
 }
 
 fn is_default<T: Default + PartialEq>(value: &T) -> bool {

@@ -21,6 +21,8 @@ pub(super) struct Draft {
     /// The outages by position, each with the time from which it counts for this incident.
     pub(super) outages: BTreeMap<usize, i64>,
     pub(super) fencing: BTreeMap<String, FencingState>,
+    /// The nodes whose fencing an administrator has confirmed.
+    pub(super) confirmed: BTreeSet<String>,
     /// The actions and daemons that have failed after the cause.
     pub(super) failures: Vec<Cause>,
     /// Whether the cluster is still reacting to the cause.
@@ -81,6 +83,7 @@ impl Drafts {
             entries: BTreeSet::new(),
             outages: BTreeMap::new(),
             fencing: BTreeMap::new(),
+            confirmed: BTreeSet::new(),
             failures: Vec::new(),
             is_open: true,
             is_finished: false,

@@ -50,6 +50,8 @@ pub enum ServiceState {
     NotRecovered,
     /// It may be running on a node that is not fenced, or whose records are missing.
     Unknown,
+    /// It is stopped, and is no longer configured.
+    Removed,
 }
 
 /// A resource without an instance number, and whether its promoted role is meant.
@@ -72,6 +74,8 @@ struct Service {
     holders: BTreeMap<(String, String), Presence>,
     last_healthy: Option<Healthy>,
     outage: Option<usize>,
+    /// It has left the configuration, and has not been started since.
+    is_removed: bool,
 }
 
 /// A time at which a service is known to have worked.
@@ -98,10 +102,18 @@ struct Outage {
     /// Whether the service has failed, or has been stopped or started.
     is_confirmed: bool,
     end: Option<(i64, String)>,
+    /// When the outage has ended without a recovery, because the service is no longer configured.
+    removed_ms: Option<i64>,
     /// A live migration, whose stop on the source was recorded before the copy of its result.
     is_migration: bool,
     /// The service is a part of a bundle that had a running container on another node.
     has_other_replica: bool,
+}
+
+impl Outage {
+    fn end_ms(&self) -> Option<i64> {
+        self.end.as_ref().map(|(time_ms, _)| *time_ms).or(self.removed_ms)
+    }
 }
 
 #[derive(Default)]
@@ -251,6 +263,20 @@ impl Services {
         }
     }
 
+    /// A resource, or only its promoted role, has left the configuration.
+    pub(super) fn on_removed(&mut self, now: i64, resource: &str, is_promoted: bool) {
+        let id = (resource.to_owned(), is_promoted);
+        self.services.entry(id.clone()).or_default().is_removed = true;
+        self.end_if_removed(now, &id);
+    }
+
+    fn end_if_removed(&mut self, now: i64, id: &ServiceId) {
+        let service = self.services.get_mut(id).filter(|it| it.is_removed && it.holders.is_empty());
+        if let Some(outage) = service.and_then(|it| it.outage.take()) {
+            self.outages[outage].removed_ms = Some(now);
+        }
+    }
+
     pub(super) fn on_action_started(&mut self, now: i64, action: &Action) {
         let (uncertain, healthy) = (Some(Presence::Uncertain), Healthy::at(now));
         for is_promoted in [true, false] {
@@ -356,11 +382,11 @@ impl Services {
     }
 
     pub(super) fn has_ended(&self, outage: usize) -> bool {
-        self.outages[outage].end.is_some()
+        self.outages[outage].end_ms().is_some()
     }
 
     pub(super) fn has_outage_at(&self, time_ms: i64) -> bool {
-        let ends_later = |it: &Outage| it.end.as_ref().is_none_or(|(end_ms, _)| *end_ms > time_ms);
+        let ends_later = |it: &Outage| it.end_ms().is_none_or(|end_ms| end_ms > time_ms);
         self.outages.iter().any(|it| it.began.time_ms <= time_ms && ends_later(it))
     }
 
@@ -374,7 +400,7 @@ impl Services {
         let outage = &self.outages[index];
         let began = outage.began.max(Healthy::at(since_ms));
         let holders = &self.services[&outage.service].holders;
-        let end_ms = outage.end.as_ref().map_or(now_ms, |(time_ms, _)| *time_ms);
+        let end_ms = outage.end_ms().unwrap_or(now_ms);
         let max_ms = span_ms(began.time_ms, end_ms);
         let blind_ms = self.coverage.blind_from(outage.began.time_ms);
         let empty =
@@ -388,6 +414,7 @@ impl Services {
             promoted: outage.service.1,
             state: match &outage.end {
                 Some(_) => ServiceState::Recovered,
+                None if outage.removed_ms.is_some() => ServiceState::Removed,
                 None if is_unseen => ServiceState::Unknown,
                 None if holders.is_empty() => ServiceState::Down,
                 None if holders.values().any(|it| *it == Presence::Uncertain) => {
@@ -463,6 +490,7 @@ impl Services {
         healthy: Healthy,
     ) {
         let service = self.services.entry(id.clone()).or_default();
+        service.is_removed &= !(service.holders.is_empty() && presence.is_some());
         let key = (node.to_owned(), instance.to_owned());
         let previous = match presence {
             Some(presence) => service.holders.insert(key, presence),
@@ -492,6 +520,7 @@ impl Services {
         if is_serving {
             (outage.end, service.outage) = (Some((now, node.to_owned())), None);
         }
+        self.end_if_removed(now, id);
     }
 
     /// Begins an outage, unless there is one or another instance has been serving since `began`.
@@ -517,6 +546,7 @@ impl Services {
             empty_since_ms: None,
             is_confirmed: false,
             end,
+            removed_ms: None,
             is_migration: false,
             has_other_replica,
         });

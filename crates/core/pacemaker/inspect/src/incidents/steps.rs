@@ -112,7 +112,8 @@ impl<'a> Builder<'a> {
             Event::FencingFinished(it) => {
                 let since_ms = self.pending.remove(&it.target).filter(|_| it.action != "on");
                 let operation = if it.action == "on" { "unfencing" } else { "fencing" };
-                let text = format!("Result of {operation} {}: {}", it.target, it.result);
+                let result = if it.is_manual { "confirmed by hand" } else { &it.result };
+                let text = format!("Result of {operation} {}: {result}", it.target);
                 self.push(entry, "fencing_result", text).duration_ms =
                     since_ms.map(|since_ms| span_ms(since_ms, entry.time_ms));
             }

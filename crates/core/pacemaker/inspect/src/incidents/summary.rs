@@ -31,6 +31,9 @@ pub struct Incident {
     /// The services that have not recovered come first, and then the longest outages.
     pub services: Vec<Downtime>,
     pub fenced: Vec<String>,
+    /// The nodes in `fenced` that no device has fenced, because an administrator confirmed them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub confirmed: Vec<String>,
     /// The nodes whose fencing is pending or has failed, each with the last error.
     pub unfenced: Vec<(String, Option<String>)>,
     /// What has failed during the recovery.
@@ -112,6 +115,7 @@ impl Incident {
             failures: draft.failures,
             services,
             fenced,
+            confirmed: draft.confirmed.into_iter().collect(),
             unfenced,
             steps,
         }
@@ -129,7 +133,10 @@ impl Incident {
             None => format!("Fencing of {node} is pending"),
         }));
         sentences.extend(self.failures.iter().take(MAX_NAMED).map(Cause::to_string));
-        sentences.extend(self.fenced.iter().map(|node| format!("{node} was fenced")));
+        sentences.extend(self.fenced.iter().map(|node| match self.confirmed.contains(node) {
+            true => format!("An administrator confirmed that {node} was down"),
+            false => format!("{node} was fenced"),
+        }));
         sentences.extend(self.services.iter().take(MAX_NAMED).map(|it| self.describe(it)));
         sentences.extend(match (self.services.len(), self.outcome) {
             (0, Outcome::Unknown) => Some("The records that show its effect are missing".into()),
@@ -178,7 +185,9 @@ fn outcome(draft: &Draft, services: &[Downtime]) -> Outcome {
     let is_planned = draft.failures.is_empty()
         && (draft.cause.is_routine() || matches!(draft.cause, Cause::Shutdown { .. }));
     let is_recovered = !is_down && !has(ServiceState::Unknown);
-    if is_recovered && !services.is_empty() {
+    if is_recovered && has(ServiceState::Removed) {
+        Outcome::Stopped
+    } else if is_recovered && !services.is_empty() {
         Outcome::Recovered
     } else if draft.is_open {
         Outcome::Pending
@@ -225,6 +234,9 @@ impl Downtime {
                 format!("{name} stayed on {to}, where it may have been unavailable for {length}")
             }
             (_, Some(to)) => format!("{name} was down for {length}, and was recovered on {to}"),
+            (ServiceState::Removed, _) => {
+                format!("{name} was down for {length}, and is no longer configured")
+            }
             (ServiceState::Down, _) if self.is_continued => {
                 format!("{name} was already down, and has stayed down for {length} since")
             }

@@ -445,3 +445,34 @@ fn a_service_on_a_frozen_guest_has_no_upper_bound() {
     let bounds = Vec::from_iter(journals.only_incident().services.iter().map(|it| it.max_ms));
     assert_eq!(bounds, [None, None]);
 }
+
+#[test]
+fn the_outage_of_a_deleted_resource_ends() {
+    let mut journals = Journals::with_web_on_n2();
+    journals.loses(105, "n1", "n2", true);
+    journals.fences(105, "n2", true);
+    journals.add(110, "n1", Event::DcIdle);
+    journals.add(
+        120,
+        "n1",
+        Event::ServicesRemoved { deleted: vec!["web".into()], uncloned: vec![] },
+    );
+    let incident = journals.only_incident();
+    assert_eq!(incident.outcome, Outcome::Stopped);
+    assert_eq!(
+        incident.services[0].sentence(),
+        "web was down for 14.000 s to 20.000 s, and is no longer configured"
+    );
+}
+
+#[test]
+fn a_confirmation_by_hand_is_not_called_a_fencing() {
+    let mut journals = Journals::with_web_on_n2();
+    journals.loses(105, "n1", "n2", true);
+    journals.fences(105, "n2", false);
+    let fencing =
+        Fencing { target: "n2".into(), is_ok: true, is_manual: true, ..Fencing::default() };
+    journals.add(110, "n1", Event::FencingFinished(fencing));
+    let summary = journals.only_incident().summary();
+    assert!(summary.contains(". An administrator confirmed that n2 was down. web"), "{summary}");
+}

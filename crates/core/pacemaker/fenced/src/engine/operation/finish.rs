@@ -16,6 +16,9 @@ use crate::engine::replies::NotificationKind;
 use crate::engine::requester::Requester;
 use crate::engine::{Engine, EngineOutput, Timer, targeting, timestamp};
 
+/// The delegate of an operation that an administrator has confirmed.
+const MANUAL_DELEGATE: &str = "a human";
+
 impl Engine {
     /// Completes an operation whose actions have succeeded. An unfencing still fails if it may have
     /// missed a required device.
@@ -270,6 +273,7 @@ impl Engine {
             result: single_line(&format!("{exit} ({status}{})", result.reason_suffix())),
             client: single_line(operation.requester.label()),
             origin: single_line(&operation.originator),
+            is_manual: operation.delegate.as_deref() == Some(MANUAL_DELEGATE),
         }));
         let mut reply = operation.requester.reply(result);
         reply.set_opt("st_delegate", operation.delegate.as_deref());
@@ -336,7 +340,7 @@ impl Engine {
             .ok_or_else(ActionResult::incomplete)?;
         if let Some(operation) = self.operations.get_mut(&id) {
             operation.is_coordinated_here = true;
-            operation.delegate = Some("a human".into());
+            operation.delegate = Some(MANUAL_DELEGATE.into());
             operation.state = State::Executing;
         }
         self.succeed(now, &id);

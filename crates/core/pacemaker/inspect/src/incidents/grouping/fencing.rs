@@ -61,7 +61,10 @@ impl Grouper {
         let state =
             self.drafts[draft].fencing.entry(target.clone()).or_insert(FencingState::Pending);
         if fencing.is_ok {
-            *state = FencingState::Done;
+            let is_first = std::mem::replace(state, FencingState::Done) != FencingState::Done;
+            self.drafts[draft]
+                .confirmed
+                .extend((is_first && fencing.is_manual).then(|| target.clone()));
             self.drafts.reopen(draft, now);
         } else if late.is_none() && *state != FencingState::Done {
             *state = FencingState::Failed(fencing.result.clone());

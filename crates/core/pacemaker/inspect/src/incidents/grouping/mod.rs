@@ -147,6 +147,7 @@ impl Grouper {
             | Event::DcIdle
             | Event::Decision(_)
             | Event::Services { .. }
+            | Event::ServicesRemoved { .. }
                 if self.is_in_minority(recorder) => {}
             Event::FencingRequested { target, action, client } if action != "on" => {
                 return Some(self.on_fencing_request(entry, target, client));
@@ -203,6 +204,13 @@ impl Grouper {
                         self.controllers.remove(&node.node);
                     }
                 }
+            }
+            Event::ServicesRemoved { deleted, uncloned } => {
+                deleted.iter().for_each(|id| self.services.on_removed(now, id, false));
+                deleted
+                    .iter()
+                    .chain(uncloned)
+                    .for_each(|id| self.services.on_removed(now, id, true));
             }
             Event::Decision(decision) => {
                 decision.fencing.iter().for_each(|(node, why)| _ = self.fencing_of(now, node, why));
