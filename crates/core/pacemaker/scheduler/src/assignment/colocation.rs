@@ -366,9 +366,12 @@ impl Assigner<'_> {
                 continue;
             }
             let mut change = weighted_score(factor, score);
-            // [SCHED-92] The dependent's ban only breaks a tie between the primary's nodes.
+            // [SCHED-92] The dependent's ban only breaks a tie, for resources that are free to move.
             if factor < 0.0 && score < 0 && self.cluster.verdict.is_planned {
-                change = change.min(1);
+                let is_free = |it: RscIdx| {
+                    self.cluster[it].stickiness <= 0 && !self.cluster.top_is_promotable(it)
+                };
+                change = change.min(i32::from(is_free(primary) && is_free(target)));
             }
             let new = add_scores(change, entry.score);
             if walk.nonnegative && new < 0 && entry.score >= 0 {

@@ -46,6 +46,13 @@ impl Assigner<'_> {
         self.cluster.any_has(rsc, RscFlags::FAILED)
     }
 
+    /// [SCHED-43] Colocations may outweigh a negative score, as they would for a new instance.
+    fn may_be_outweighed(&self, entry: &AllowedNode) -> bool {
+        self.cluster.verdict.is_planned
+            && entry.score > -INFINITY
+            && !mutant::active("SCHED-43/remove")
+    }
+
     /// The order in which instances are assigned. It favours the instances that can stay where they
     /// are, so that the others are the ones to move or stop.
     pub(super) fn compare_instances(&mut self, one: RscIdx, two: RscIdx) -> Ordering {
@@ -54,11 +61,14 @@ impl Assigner<'_> {
         if count1 > 0 && count2 > 0 && count1 != count2 {
             return count1.cmp(&count2);
         }
+        // An inactive instance must not take the place of one that may stay.
+        let has_inactive = node1.is_none() || node2.is_none();
         let allowed = |rsc: RscIdx, node: Option<NodeIdx>| match node {
             None => (true, None),
             Some(node) => {
-                let is_allowed =
-                    self.cluster[rsc].allowed.get(node).is_some_and(|entry| entry.score >= 0);
+                let is_allowed = self.cluster[rsc].allowed.get(node).is_some_and(|entry| {
+                    entry.score >= 0 || has_inactive && self.may_be_outweighed(entry)
+                });
                 (is_allowed, Some(node).filter(|_| is_allowed))
             }
         };
@@ -172,14 +182,9 @@ impl Assigner<'_> {
         available: i32,
     ) -> bool {
         let entry = self.cluster[instance].allowed.get(current);
-        // [SCHED-43] Colocations may outweigh a negative score, as they would for a new instance.
-        let may_recover = |entry: &AllowedNode| {
-            self.cluster.verdict.is_planned
-                && entry.score > -INFINITY
-                && !mutant::active("SCHED-43/remove")
-        };
-        if !entry.is_some_and(|entry| self.cluster.is_usable(current, entry) || may_recover(entry))
-        {
+        if !entry.is_some_and(|entry| {
+            self.cluster.is_usable(current, entry) || self.may_be_outweighed(entry)
+        }) {
             return false;
         }
         let mut saved = Vec::new();

@@ -73,7 +73,11 @@ impl Assigner<'_> {
     /// Applies the mandatory colocations and then the optional ones. In each pass, the resource's
     /// primaries come before the dependents in `with_this`.
     pub(super) fn apply_all_colocations(&mut self, rsc: RscIdx, with_this: &[ColocationIdx]) {
-        let this_with = self.this_with(rsc);
+        let mut this_with = self.this_with(rsc);
+        this_with.retain(|index| {
+            !self.is_of_later_member(*index, rsc) || self.guides_group(*index, rsc)
+        });
+        this_with.sort_by_key(|index| self.is_of_later_member(*index, rsc));
         for mandatory in [true, false] {
             let fits = |this: &Self, index: &ColocationIdx| {
                 (this.colocations[*index].score.abs() >= INFINITY) == mandatory
@@ -95,18 +99,21 @@ impl Assigner<'_> {
     }
 
     /// Assigns a colocation's primary if necessary, and applies the colocation to `rsc`. An
-    /// optional anti-colocation, or one for the promoted role, is undone if it leaves no node.
+    /// optional anti-colocation, one for the promoted role, or one of a later group member is undone
+    /// if it leaves no node.
     fn apply_this_with(&mut self, index: ColocationIdx, rsc: RscIdx) {
         let colocation = &self.colocations[index];
         let (primary, score) = (colocation.primary, colocation.score);
-        let optional =
-            colocation.dependent_role >= Role::Promoted || (score < 0 && score > -INFINITY);
+        let is_borrowed = self.is_of_later_member(index, rsc);
+        let optional = is_borrowed
+            || colocation.dependent_role >= Role::Promoted
+            || (score < 0 && score > -INFINITY);
         let mut saved_scores = optional.then(|| self.cluster[rsc].allowed.clone());
         if self.cluster[primary].is(RscFlags::UNASSIGNED) {
             self.assign(primary, None, true);
         }
         self.release_link(rsc);
-        if score.abs() < INFINITY && self.ban_full_nodes(rsc) {
+        if (is_borrowed || score.abs() < INFINITY) && self.ban_full_nodes(rsc) {
             saved_scores = optional.then(|| self.cluster[rsc].allowed.clone());
         }
         let checkpoint = self.cluster.score_checkpoint(rsc);
@@ -126,6 +133,28 @@ impl Assigner<'_> {
                 )
             });
         }
+    }
+
+    /// [SCHED-94] Whether a group's first member has a colocation only on behalf of a later member,
+    /// on which it does not depend.
+    fn is_of_later_member(&self, index: ColocationIdx, rsc: RscIdx) -> bool {
+        let (dependent, parent) = (self.colocations[index].dependent, self.cluster[rsc].parent);
+        self.cluster.verdict.is_planned
+            && dependent != rsc
+            && self.cluster[dependent].parent == parent
+            && parent.is_some_and(|it| self.cluster[it].as_group().is_some())
+    }
+
+    /// Whether a later member's colocation counts for the first member. It does not if that member
+    /// stays stopped anyway, or may be stopped to keep the active group where it is.
+    fn guides_group(&self, index: ColocationIdx, first: RscIdx) -> bool {
+        let members = self.cluster[first].parent.map_or(&[][..], |it| &self.cluster[it].children);
+        let position = members.iter().position(|it| *it == self.colocations[index].dependent);
+        let is_active = !self.cluster[first].running_on.is_empty();
+        members.iter().skip(1).take(position.unwrap_or(0)).all(|it| {
+            let member = &self.cluster[*it];
+            member.next_role != Role::Stopped && (member.is(RscFlags::CRITICAL) || !is_active)
+        })
     }
 
     /// Bans a resource that must be stopped, and keeps one from starting or being promoted under

@@ -92,14 +92,13 @@ impl ColocationLists<'_> {
         }
     }
 
-    /// Adds colocations to a list. [COLOCATION-1] If the list is not empty, upstream inserts the
-    /// first added entry once for each added entry, and so do we.
+    /// Adds colocations to a list.
     fn join_this_with(&self, list: &mut Vec<ColocationIdx>, added: &[ColocationIdx]) {
         if list.is_empty() {
             list.extend_from_slice(added);
-        } else if let Some(first) = added.first() {
-            for _ in added {
-                self.colocations.insert_this_with(self.cluster, list, *first);
+        } else {
+            for index in self.entries_to_join(added) {
+                self.colocations.insert_this_with(self.cluster, list, index);
             }
         }
     }
@@ -108,11 +107,17 @@ impl ColocationLists<'_> {
     fn join_with_this(&self, list: &mut Vec<ColocationIdx>, added: &[ColocationIdx]) {
         if list.is_empty() {
             list.extend_from_slice(added);
-        } else if let Some(first) = added.first() {
-            for _ in added {
-                self.colocations.insert_with_this(self.cluster, list, *first);
+        } else {
+            for index in self.entries_to_join(added) {
+                self.colocations.insert_with_this(self.cluster, list, index);
             }
         }
+    }
+
+    /// [COLOCATION-1] Upstream inserts the first entry once for each entry, and so loses the others.
+    fn entries_to_join(&self, added: &[ColocationIdx]) -> impl Iterator<Item = ColocationIdx> {
+        let is_planned = self.cluster.verdict.is_planned;
+        added.iter().map(move |index| if is_planned { *index } else { added[0] })
     }
 
     /// Whether a bundle's colocations apply to `origin`. They do for its containers, and for a

@@ -10,6 +10,7 @@ mod cluster;
 mod deletions;
 mod detail_log;
 mod explain;
+mod group_colocations;
 mod hostile;
 mod implied_orders;
 mod migrations;
