@@ -38,6 +38,10 @@ impl<K: Ord + Clone> Timers<K> {
         self.by_key.contains_key(key)
     }
 
+    pub(crate) fn deadline(&self, key: &K) -> Option<Mono> {
+        self.by_key.get(key).copied()
+    }
+
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
         self.by_time.first().map(|(at, _)| *at)
     }

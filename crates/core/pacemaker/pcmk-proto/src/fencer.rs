@@ -23,6 +23,8 @@ pub use watchdogs::WatchdogReport;
 
 /// Systole's attribute of a fencing result: the milliseconds since the operation began.
 pub const AGE: &str = "st_age_ms";
+/// The delegate of an operation that an administrator has confirmed.
+pub const MANUAL_DELEGATE: &str = "a human";
 /// The notification that a fencing operation has completed.
 pub const NOTIFY_FENCE: &str = "st_notify_fence";
 /// The notification that the fencing history has changed.

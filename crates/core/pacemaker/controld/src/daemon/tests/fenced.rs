@@ -304,3 +304,15 @@ fn the_scheduler_runs_again_after_a_failed_fencing_only_if_a_connection_has_stop
         assert_eq!(kit.count("pengine", &["pe_calc"]), before + calculations, "{stop}");
     }
 }
+
+/// [CTRL-83]
+#[test]
+fn only_a_manual_confirmation_completes_a_pending_fencing() {
+    for (delegate, is_pending) in [("n2", true), ("a human", false)] {
+        let mut kit = fencing();
+        let event =
+            notice("n3", 0).replace("st_delegate=\"n3\"", &format!("st_delegate='{delegate}'"));
+        kit.event("stonith-ng", &event);
+        assert_eq!(kit.state() == State::Transition, is_pending, "{delegate}");
+    }
+}

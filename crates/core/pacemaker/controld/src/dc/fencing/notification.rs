@@ -1,10 +1,11 @@
 //! What every controller does when the fencer reports a completed operation.
 
 use messaging::cluster::MembershipState;
+use pcmk_proto::fencer::MANUAL_DELEGATE;
 use sansio::edge::Level;
 use sansio::{Mono, mutant};
 
-use super::Fencing;
+use super::{Fencing, is_unfencing};
 use crate::dc::transition::Abort;
 use crate::executors::Executors;
 use crate::links::fencer::{CLIENT_NAME, FenceNotification};
@@ -65,7 +66,14 @@ impl Fencing<'_> {
             } else {
                 (Level::Error, format!("Unfencing of {target} by {by} failed {request}: {result}"))
             };
-            return self.rt.log(level, text);
+            self.rt.log(level, text);
+            // [CTRL-83] The device works again, so the DC retries an unfencing that it has given up.
+            if result.is_ok() && self.state.has_failed(target) && !client.starts_with(CLIENT_NAME) {
+                self.state.clear_failures(target);
+                let abort = Abort::restart("External unfencing").by(target.as_str());
+                self.transition.abort(self.rt, self.fsm, abort);
+            }
+            return;
         }
         let continues = mutant::active("CTRL-26/remove")
             || (mutant::active("CTRL-26/weaken") && self.fsm.is_dc());
@@ -89,6 +97,22 @@ impl Fencing<'_> {
         }
         if result.is_ok() || mutant::active("CTRL-29/weaken") {
             self.on_peer_fenced(notification);
+        }
+        if result.is_ok() && by == MANUAL_DELEGATE {
+            self.complete_confirmed(notification);
+        }
+    }
+
+    /// [CTRL-83] Completes the DC's own requests for a node that an administrator has confirmed as
+    /// down. Their device may hang until its timeout, and the recovery would wait for that.
+    fn complete_confirmed(&mut self, confirmation: &FenceNotification) {
+        let confirmed = self.state.pending.iter().filter(|(_, fence)| {
+            fence.target.eq_ignore_ascii_case(&confirmation.target)
+                && self.transition.is_current(fence.action)
+                && self.transition.action(fence.action.index()).is_some_and(|it| !is_unfencing(it))
+        });
+        for call in confirmed.map(|(call, _)| *call).collect::<Vec<_>>() {
+            self.on_result(call, &confirmation.result);
         }
     }
 

@@ -1,6 +1,7 @@
 //! Handles the outcome of one action of an operation: the delegate's result, or its timeout.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use pcmk_proto::fencer::{ActionResult, Message};
 use pcmk_types::ExecStatus;
@@ -129,7 +130,8 @@ impl Engine {
         }
     }
 
-    /// Tries the next delegate after the current one has not reported a result in time.
+    /// Tries the next delegate after the current one has not reported a result in time, unless
+    /// the whole operation is about to time out.
     pub(in crate::engine) fn on_delegate_timeout(&mut self, now: Now, id: &Arc<str>) {
         let Some(operation) = self.operations.get_mut(id) else { return };
         let reason = "Peer did not return fence result within timeout";
@@ -144,7 +146,11 @@ impl Engine {
             operation.short_id()
         );
         self.log(Level::Notice, text);
-        self.request_next_action(now, id, None);
+        // Another agent would only run beside the client's next attempt.
+        let total = self.timers.deadline(&Timer::Total(Arc::clone(id)));
+        if total.is_none_or(|deadline| deadline.since(now.mono) >= Duration::from_secs(1)) {
+            self.request_next_action(now, id, None);
+        }
     }
 
     /// Tries the next delegate after the current one has left without reporting a result.

@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use event_journal::{Event, Fencing, single_line};
+use pcmk_proto::fencer::MANUAL_DELEGATE;
 use pcmk_proto::fencer::{AGE, ActionResult, Message};
 use pcmk_types::ExecStatus;
 use pcmk_types::codes::ExitCode;
@@ -15,9 +16,6 @@ use crate::engine::device::{Device, runs_on_target_only};
 use crate::engine::replies::NotificationKind;
 use crate::engine::requester::Requester;
 use crate::engine::{Engine, EngineOutput, Timer, targeting, timestamp};
-
-/// The delegate of an operation that an administrator has confirmed.
-const MANUAL_DELEGATE: &str = "a human";
 
 impl Engine {
     /// Completes an operation whose actions have succeeded. An unfencing still fails if it may have
