@@ -63,8 +63,7 @@ fn is_secret_name(name: &str) -> bool {
     is_certainly_secret_name(name) || matches_keyword(name, &LIKELY_PARTS, &LIKELY_ENDINGS)
 }
 
-/// Whether a name denotes a password or the like, in any context.
-pub fn is_certainly_secret_name(name: &str) -> bool {
+fn is_certainly_secret_name(name: &str) -> bool {
     matches_keyword(name, &CERTAIN_PARTS, &CERTAIN_ENDINGS)
 }
 

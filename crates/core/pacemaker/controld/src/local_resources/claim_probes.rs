@@ -3,7 +3,7 @@
 use claims::{Claim, Role, SECOND_PROBE, State, same_parameters};
 use pcmk_types::key::{parse_transition_key, transition_key};
 use pcmk_types::{ExecStatus, ocf};
-use sansio::mutant;
+use sansio::{Now, mutant};
 
 use crate::local_resources::claims::{found_nothing, outcome};
 use crate::local_resources::op::{
@@ -51,7 +51,7 @@ impl LocalResources {
 
     /// Runs the second probe if the first has found nothing, or has failed after a refresh. Returns
     /// whether it did.
-    pub(crate) fn probe_again(&mut self, first: &Op) -> bool {
+    pub(crate) fn probe_again(&mut self, now: Now, first: &Op) -> bool {
         let (rsc, at) = (&first.rsc, (first.rsc.clone(), first.call_id));
         let is_refreshed = self.claims.get(rsc).is_some_and(|it| it.state == State::Refreshed);
         // After an error, the second probe only shows which parameters the stop needs.
@@ -79,6 +79,8 @@ impl LocalResources {
             parameters.insert(SECOND_PROBE.to_owned(), "true".to_owned());
         }
         let op = Op { parameters, ..active.op };
+        // Otherwise the DC could time the probe out, and request a stop before the claim is decided.
+        self.extend_dc_timeout(now, &op, op.timeout_ms);
         let first_failure = has_failed.then(|| Box::new(first.clone()));
         self.link.execute(&mut self.out, ActiveOp { op, agent, first_failure, ..active });
         true

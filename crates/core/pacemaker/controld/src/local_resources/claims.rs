@@ -196,8 +196,13 @@ impl LocalResources {
             .fold(0, |sum: i32, op| sum.saturating_add(op.timeout_ms).saturating_add(op.delay_ms));
         // Only the claim shows an action that an earlier controller has requested.
         let inherited_ms = self.unfinished_timeout_ms(&request.rsc).unwrap_or(0);
-        if queued_ms.max(inherited_ms) > 0 && request.transition_key.is_some() {
-            let mut pending = Op { queue_ms: queued_ms.max(inherited_ms), ..request.clone() };
+        self.extend_dc_timeout(now, request, queued_ms.max(inherited_ms));
+    }
+
+    /// Asks the DC to wait this much longer for a request's result.
+    pub(super) fn extend_dc_timeout(&mut self, now: Now, request: &Op, extra_ms: i32) {
+        if extra_ms > 0 && request.transition_key.is_some() {
+            let mut pending = Op { queue_ms: extra_ms, ..request.clone() };
             mark_pending(&mut pending, seconds(now));
             self.reply_to_dc(&pending, None);
         }

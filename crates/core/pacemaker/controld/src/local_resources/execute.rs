@@ -4,7 +4,7 @@
 use pcmk_types::boolean::is_true;
 use pcmk_types::codes::LegacyCode;
 use pcmk_types::key::op_key;
-use pcmk_types::secret::is_certainly_secret_name;
+use pcmk_types::secret::is_secret;
 use pcmk_types::{ExecStatus, Task, ocf};
 use sansio::edge::Level;
 use sansio::{Now, mutant};
@@ -148,7 +148,7 @@ impl LocalResources {
         Some(accepted.filter(|_| is_rejected).unwrap_or(&claim.parameters).clone())
     }
 
-    /// Whether two sets of parameters name the same service, apart from passwords and the
+    /// Whether two sets of parameters name the same service, apart from users, passwords and the
     /// parameters that the agent marks as private.
     pub(super) fn differ_only_in_credentials(
         &self,
@@ -159,7 +159,9 @@ impl LocalResources {
         let metadata = self.metadata.get(&agent.key());
         let is_credential = |name: &str| {
             metadata.and_then(|it| it.parameter(name)).is_some_and(|it| it.private)
-                || is_certainly_secret_name(name)
+                || is_secret(Some(name), "")
+                || name.ends_with("user")
+                || name.ends_with("username")
         };
         let [mut one, mut other] = [one.clone(), other.clone()];
         one.retain(|name, _| !is_credential(name));

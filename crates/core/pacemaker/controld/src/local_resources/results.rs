@@ -39,7 +39,7 @@ impl LocalResources {
         {
             self.update_claim(&op, &agent);
         }
-        if self.probe_again(&op) {
+        if self.probe_again(now, &op) {
             return;
         }
         self.conclude_probe(&mut op);
