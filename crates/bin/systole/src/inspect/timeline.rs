@@ -70,7 +70,9 @@ pub(crate) fn run(args: &Args) -> Result<(), InspectError> {
         let later = all.split_off(index + 1);
         let mut incident = all.remove(index);
         // An earlier failover still matters while one of its services has not been recovered.
-        all.retain(|it| it.is_failover && it.services.iter().any(|it| it.ended_ms.is_none()));
+        all.retain(|it| {
+            it.is_failover && it.services.iter().any(incidents::Downtime::is_unresolved)
+        });
         all.extend(later);
         timeline.cause = Some(incident.cause.to_string());
         timeline.duration_ms = incident.duration_ms;

@@ -49,6 +49,7 @@ mod promotion_score;
 mod rc;
 mod record;
 mod remote;
+mod removals;
 mod reply;
 mod request;
 mod route;

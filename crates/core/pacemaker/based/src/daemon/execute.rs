@@ -182,7 +182,9 @@ impl Based {
         patch: Option<Document>,
     ) {
         if let Some(patch) = &patch {
-            if let Some(event) = journal::config_changed(request, patch.root()) {
+            let after = self.cib.document().root();
+            let removed = crate::removals::services_removed(patch.root(), before.root(), after);
+            for event in journal::config_changed(request, patch.root()).into_iter().chain(removed) {
                 self.out.push(event.to_output());
             }
             for line in audit::diff_lines(patch.root(), self.is_private_parameter) {

@@ -1,6 +1,5 @@
 //! Derives events for the event journal from the CIB. Nothing here affects a decision.
 
-mod removals;
 mod services;
 
 use std::fmt::Display;

@@ -5,7 +5,6 @@ use event_journal::{Event, NodeServices};
 use ha_xml::NodeRef;
 use pcmk_types::{Task, ocf};
 
-use super::removals::Removals;
 use crate::runtime::Runtime;
 
 /// A snapshot is repeated after this many events, so that a rotated journal still has one.
@@ -19,13 +18,11 @@ pub(crate) struct ServiceSnapshots {
     bundles: Vec<String>,
     /// The number of events before the last snapshot.
     event_count: u64,
-    removals: Removals,
 }
 
 impl ServiceSnapshots {
     /// Records a snapshot of a scheduler input if the nodes or the bundles have changed since the last one.
     pub(crate) fn on_input(&mut self, rt: &mut Runtime, membership_id: u64, cib: NodeRef<'_>) {
-        self.removals.on_input(rt, cib);
         let online = cib_status::nodes(cib).filter(|node| is_online(*node));
         let membership = Some((membership_id, online.map(|it| it.name().to_owned()).collect()));
         let resources = cib.child("configuration").and_then(|it| it.child("resources"));
@@ -36,8 +33,7 @@ impl ServiceSnapshots {
         if membership == self.membership && bundles == self.bundles && is_recent {
             return;
         }
-        (self.membership, self.event_count) = (membership, rt.journal_count());
-        self.bundles.clone_from(&bundles);
+        *self = Self { membership, bundles: bundles.clone(), event_count: rt.journal_count() };
         let configuration = cib.child("configuration").into_iter().flat_map(NodeRef::descendants);
         let devices =
             configuration.filter(|it| it.is("primitive") && it.attr("class") == Some("stonith"));

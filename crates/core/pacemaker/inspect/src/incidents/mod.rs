@@ -49,7 +49,17 @@ pub fn all_steps(entries: Vec<Entry>, since_ms: i64) -> Vec<Step> {
     steps
 }
 
-/// The last incident that involves a failure or a shutdown, or else the last one.
+/// The last incident that involves a failure or a shutdown, or else the last one. An incident without
+/// an outage does not count if it began during such a one with an outage.
 pub fn last_failover(incidents: &[Incident]) -> Option<usize> {
-    incidents.iter().rposition(|it| it.is_failover).or(incidents.len().checked_sub(1))
+    let Some(last) = incidents.iter().rposition(|it| it.is_failover) else {
+        return incidents.len().checked_sub(1);
+    };
+    let encloses_last = |it: &Incident| {
+        it.is_failover
+            && !it.services.is_empty()
+            && incidents[last].services.is_empty()
+            && incidents[last].began_ms < it.began_ms.saturating_add_unsigned(it.duration_ms)
+    };
+    incidents[..last].iter().rposition(encloses_last).or(Some(last))
 }

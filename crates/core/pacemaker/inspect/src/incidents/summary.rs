@@ -172,6 +172,9 @@ impl Incident {
             }
             Outcome::Pending => "has not finished".into(),
             Outcome::Down => "has left a service down".into(),
+            Outcome::Stopped if !self.services.iter().any(Downtime::is_unresolved) => {
+                "has ended with the removal of a service".into()
+            }
             Outcome::Stopped => "has left a service stopped".into(),
             Outcome::Unknown => "has an unknown outcome".into(),
         };
@@ -203,6 +206,11 @@ fn outcome(draft: &Draft, services: &[Downtime]) -> Outcome {
 }
 
 impl Downtime {
+    /// Whether the service is still configured, and is not known to work again.
+    pub fn is_unresolved(&self) -> bool {
+        !matches!(self.state, ServiceState::Recovered | ServiceState::Removed)
+    }
+
     pub fn name(&self) -> String {
         match self.promoted {
             true => format!("The promoted role of {}", self.resource),
@@ -235,7 +243,7 @@ impl Downtime {
             }
             (_, Some(to)) => format!("{name} was down for {length}, and was recovered on {to}"),
             (ServiceState::Removed, _) => {
-                format!("{name} was down for {length}, and is no longer configured")
+                format!("{name} was down for {length}, until it was removed from the configuration")
             }
             (ServiceState::Down, _) if self.is_continued => {
                 format!("{name} was already down, and has stayed down for {length} since")

@@ -458,10 +458,10 @@ fn the_outage_of_a_deleted_resource_ends() {
         Event::ServicesRemoved { deleted: vec!["web".into()], uncloned: vec![] },
     );
     let incident = journals.only_incident();
-    assert_eq!(incident.outcome, Outcome::Stopped);
+    assert!(incident.headline("It").starts_with("It has ended with the removal of a service."));
     assert_eq!(
         incident.services[0].sentence(),
-        "web was down for 14.000 s to 20.000 s, and is no longer configured"
+        "web was down for 14.000 s to 20.000 s, until it was removed from the configuration"
     );
 }
 
@@ -475,4 +475,19 @@ fn a_confirmation_by_hand_is_not_called_a_fencing() {
     journals.add(110, "n1", Event::FencingFinished(fencing));
     let summary = journals.only_incident().summary();
     assert!(summary.contains(". An administrator confirmed that n2 was down. web"), "{summary}");
+}
+
+#[test]
+fn a_daemon_that_fails_during_a_failover_does_not_hide_it() {
+    for (time_s, is_node_loss) in [(108, true), (150, false)] {
+        let mut journals = Journals::with_web_on_n2();
+        journals.loses(105, "n1", "n2", true);
+        let (daemon, reason) = ("pacemaker-fenced".into(), "was terminated".into());
+        journals.add(time_s, "n3", Event::DaemonFailed { node: None, daemon, reason });
+        journals.fences(110, "n2", true);
+        journals.action(113, "n1", "start", ocf::OK);
+        let all = journals.incidents();
+        let cause = all[incidents::last_failover(&all).unwrap()].cause.to_string();
+        assert_eq!(cause == "Node n2 is lost", is_node_loss, "{cause}");
+    }
 }
