@@ -72,6 +72,10 @@ pub(crate) fn expression(
         findings.error(format!("Treating expression {id} as not passing because {defect}"));
         return ReturnCode::UNPACK_ERROR;
     }
+    // [RULE-13] Otherwise "ne" would pass in cluster options and meta-attributes, whatever it names.
+    if input.node.is_none() && !input.feature_set.ignores_invalid_input() {
+        return ReturnCode::OP_UNSATISFIED;
+    }
     let actual = input.node.and_then(|node| node.value(attribute));
     // An empty value matches an empty attribute as well as a missing one.
     let both_empty = actual == Some("") && element.attr("value") == Some("");

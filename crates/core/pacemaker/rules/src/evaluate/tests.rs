@@ -147,6 +147,14 @@ fn attributes() {
     }
 }
 
+/// [RULE-13]
+#[test]
+fn an_expression_without_a_node_never_passes() {
+    for operation in [r#"operation="ne" value="prod""#, r#"operation="not_defined""#] {
+        assert!(!passes(&format!(r#"<expression id="e" attribute="site" {operation}/>"#)));
+    }
+}
+
 #[test]
 fn agents_and_operations() {
     let input = RuleInput {
