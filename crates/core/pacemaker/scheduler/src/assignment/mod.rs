@@ -13,6 +13,7 @@ mod group_tail;
 mod influence;
 mod instances;
 pub(crate) mod interleave;
+mod later_members;
 mod neutral;
 pub(crate) mod primitive;
 mod promotable;

@@ -73,11 +73,7 @@ impl Assigner<'_> {
     /// Applies the mandatory colocations and then the optional ones. In each pass, the resource's
     /// primaries come before the dependents in `with_this`.
     pub(super) fn apply_all_colocations(&mut self, rsc: RscIdx, with_this: &[ColocationIdx]) {
-        let mut this_with = self.this_with(rsc);
-        this_with.retain(|index| {
-            !self.is_of_later_member(*index, rsc) || self.guides_group(*index, rsc)
-        });
-        this_with.sort_by_key(|index| self.is_of_later_member(*index, rsc));
+        let this_with = self.guiding_colocations(rsc);
         for mandatory in [true, false] {
             let fits = |this: &Self, index: &ColocationIdx| {
                 (this.colocations[*index].score.abs() >= INFINITY) == mandatory
@@ -104,7 +100,8 @@ impl Assigner<'_> {
     fn apply_this_with(&mut self, index: ColocationIdx, rsc: RscIdx) {
         let colocation = &self.colocations[index];
         let (primary, score) = (colocation.primary, colocation.score);
-        let is_borrowed = self.is_of_later_member(index, rsc);
+        let members = self.members_until_dependent(index, rsc).to_vec();
+        let is_borrowed = !members.is_empty();
         let optional = is_borrowed
             || colocation.dependent_role >= Role::Promoted
             || (score < 0 && score > -INFINITY);
@@ -121,7 +118,8 @@ impl Assigner<'_> {
         self.because_of_colocation(index);
         self.cluster.record_score_changes(rsc);
         if let Some(saved_scores) = saved_scores
-            && !any_usable(self.cluster, &self.cluster[rsc].allowed)
+            && (!any_usable(self.cluster, &self.cluster[rsc].allowed)
+                || is_borrowed && !self.has_node_with(rsc, &members))
         {
             self.cluster[rsc].allowed = saved_scores;
             self.cluster.rollback_score_history(rsc, checkpoint);
@@ -133,28 +131,6 @@ impl Assigner<'_> {
                 )
             });
         }
-    }
-
-    /// [SCHED-94] Whether a group's first member has a colocation only on behalf of a later member,
-    /// on which it does not depend.
-    fn is_of_later_member(&self, index: ColocationIdx, rsc: RscIdx) -> bool {
-        let (dependent, parent) = (self.colocations[index].dependent, self.cluster[rsc].parent);
-        self.cluster.verdict.is_planned
-            && dependent != rsc
-            && self.cluster[dependent].parent == parent
-            && parent.is_some_and(|it| self.cluster[it].as_group().is_some())
-    }
-
-    /// Whether a later member's colocation counts for the first member. It does not if that member
-    /// stays stopped anyway, or may be stopped to keep the active group where it is.
-    fn guides_group(&self, index: ColocationIdx, first: RscIdx) -> bool {
-        let members = self.cluster[first].parent.map_or(&[][..], |it| &self.cluster[it].children);
-        let position = members.iter().position(|it| *it == self.colocations[index].dependent);
-        let is_active = !self.cluster[first].running_on.is_empty();
-        members.iter().skip(1).take(position.unwrap_or(0)).all(|it| {
-            let member = &self.cluster[*it];
-            member.next_role != Role::Stopped && (member.is(RscFlags::CRITICAL) || !is_active)
-        })
     }
 
     /// Bans a resource that must be stopped, and keeps one from starting or being promoted under

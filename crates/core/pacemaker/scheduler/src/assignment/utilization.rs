@@ -74,6 +74,13 @@ impl Assigner<'_> {
         !self.has_capacity(node, &needed) || self.cluster[group].children.iter().any(is_banned)
     }
 
+    /// Whether a node has the capacity for a group's first member together with these others.
+    pub(super) fn holds_all(&self, node: NodeIdx, first: RscIdx, others: &[RscIdx]) -> bool {
+        let mut needed = self.cluster[first].utilization.clone();
+        others.iter().for_each(|it| add_capacity(&mut needed, &self.cluster[*it].utilization));
+        !self.checks_capacity_early(first) || self.has_capacity(node, &needed)
+    }
+
     fn checks_capacity_early(&self, rsc: RscIdx) -> bool {
         let is_skipped = mutant::active("SCHED-43/remove") || mutant::active("SCHED-43/weaken");
         self.cluster.options.placement != PlacementStrategy::Default

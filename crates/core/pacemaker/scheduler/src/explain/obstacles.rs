@@ -149,8 +149,18 @@ impl Plan {
         let needs_promoted = colocation.primary_role == Role::Promoted;
         let role = if needs_promoted { "the promoted instance of " } else { "" };
         let with = format!("run with {role}{} ({source})", self[primary].id);
+        // A group's first member also follows the colocations of the later ones.
+        let is_sibling = dependent != rsc
+            && self[rsc].parent.is_some()
+            && self[dependent].parent == self[rsc].parent
+            && self[rsc].def.id != self[dependent].def.id;
+        let it = if is_sibling {
+            format!("{}, later in its group,", self[dependent].id)
+        } else {
+            "it".to_owned()
+        };
         if colocation.score < 0 {
-            return cause(format!("it {must} not {with}, which rules out {nodes}"));
+            return cause(format!("{it} {must} not {with}, which rules out {nodes}"));
         }
         let with_roles = self.bundled_resource(primary).unwrap_or(primary);
         let lack = if self.locations_after(primary).is_empty() {
@@ -158,12 +168,12 @@ impl Plan {
         } else if needs_promoted && self.state(with_roles, false) != Role::Promoted {
             "but no instance will be promoted"
         } else {
-            let text = format!("it {must} {with}, which rules out {nodes}");
+            let text = format!("{it} {must} {with}, which rules out {nodes}");
             return Cause::new(FOLLOWS, text)
                 .depending_on(Some(primary))
                 .with_remedy(explain_remedy(&self[primary].def.id));
         };
-        cause(format!("it {must} {with}, {lack}"))
+        cause(format!("{it} {must} {with}, {lack}"))
             .depending_on(Some(primary))
             .with_remedy(explain_remedy(&self[primary].def.id))
     }

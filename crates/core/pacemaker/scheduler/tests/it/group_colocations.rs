@@ -35,6 +35,33 @@ fn a_later_member_moves_its_group_but_never_stops_it() {
     }
 }
 
+/// [SCHED-94]
+#[test]
+fn a_group_does_not_follow_a_member_to_where_that_is_banned() {
+    let small = group(&[])
+        .primitive("tape", &[], "")
+        .constraint(&with("backup", "tape", "INFINITY"))
+        .constraint(&location("tape", "one", "-INFINITY"))
+        .constraint(&location("backup", "two", "-INFINITY"))
+        .ran(0, "db", "start", 0);
+    assert_eq!(changes(&small.status(PLANNED)), ["tape_start_0 two"]);
+}
+
+/// [SCHED-94]
+#[test]
+fn the_primary_of_a_later_member_still_follows_the_first() {
+    let small = group(&[])
+        .primitive("x", &[], "")
+        .constraint(&with("x", "db", "INFINITY"))
+        .constraint(&with("backup", "x", "100"))
+        .constraint(&location("g", "one", "-INFINITY"))
+        .constraint(&location("x", "one", "50"));
+    assert_eq!(
+        changes(&small.status(PLANNED)),
+        ["backup_start_0 two", "db_start_0 two", "x_start_0 two"]
+    );
+}
+
 /// [COLOCATION-1]
 #[test]
 fn every_colocation_of_a_group_applies_beside_a_members_own() {
