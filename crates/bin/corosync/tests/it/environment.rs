@@ -146,7 +146,7 @@ fn memory_that_cannot_be_locked_is_named_in_a_warning() {
 }
 
 #[test]
-fn clients_connect_through_run_while_dev_shm_is_full() {
+fn a_full_dev_shm_refuses_new_clients_only_if_run_is_full_too() {
     let session = r#"
         set -e
         mount -o remount,size=16m /dev/shm
@@ -155,18 +155,6 @@ fn clients_connect_through_run_while_dev_shm_is_full() {
         cat /dev/zero >/dev/shm/filler 2>/dev/null || true
         /usr/sbin/corosync-cmapctl -g totem.version
         wait_until sh -c '! ls -d /run/qb-*'
-    "#;
-    assert_eq!(printed(&before_start(SYSTOLE, session)), "totem.version (u32) = 2\n");
-}
-
-#[test]
-fn a_full_dev_shm_is_named_in_the_log_and_refuses_only_new_clients() {
-    let session = r#"
-        set -e
-        mount -o remount,size=16m /dev/shm
-        start
-        wait_until sh -c 'test -z "$(ls /dev/shm)"'
-        cat /dev/zero >/dev/shm/filler 2>/dev/null || true
         # This leaves room for the log, but not for a connection.
         mount -o remount,size=1m /run
         corosync-cmapctl -g totem.version >/dev/null 2>&1 || echo refused
@@ -174,5 +162,6 @@ fn a_full_dev_shm_is_named_in_the_log_and_refuses_only_new_clients() {
         rm /dev/shm/filler
         corosync-cmapctl -g totem.version
     "#;
-    assert_eq!(printed(&before_start(SYSTOLE, session)), "refused\ntotem.version (u32) = 2\n");
+    let version = "totem.version (u32) = 2\n";
+    assert_eq!(printed(&before_start(SYSTOLE, session)), format!("{version}refused\n{version}"));
 }

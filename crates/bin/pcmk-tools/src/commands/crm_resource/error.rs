@@ -178,7 +178,7 @@ impl CommandError {
         match self {
             Self::InvalidLifetime => {}
             Self::Usage(_) | Self::Failed(_) | Self::Disk(_) => {
-                output.error(&format!("crm_resource: {self}"))
+                output.error(&format!("crm_resource: {self}"));
             }
             _ => output.error(&format!("crm_resource: {self}\n{}", Self::Failed(self.exit_code()))),
         }

@@ -263,11 +263,13 @@ impl Services {
         }
     }
 
-    /// A resource, or only its promoted role, has left the configuration.
-    pub(super) fn on_removed(&mut self, now: i64, resource: &str, is_promoted: bool) {
-        let id = (resource.to_owned(), is_promoted);
-        self.services.entry(id.clone()).or_default().is_removed = true;
-        self.end_if_removed(now, &id);
+    /// Resources have left the configuration. An uncloned one has lost only its promoted role.
+    pub(super) fn on_removed(&mut self, now: i64, deleted: &[String], uncloned: &[String]) {
+        let promoted = deleted.iter().chain(uncloned).map(|it| (it.clone(), true));
+        for id in deleted.iter().map(|it| (it.clone(), false)).chain(promoted) {
+            self.services.entry(id.clone()).or_default().is_removed = true;
+            self.end_if_removed(now, &id);
+        }
     }
 
     fn end_if_removed(&mut self, now: i64, id: &ServiceId) {

@@ -206,11 +206,7 @@ impl Grouper {
                 }
             }
             Event::ServicesRemoved { deleted, uncloned } => {
-                deleted.iter().for_each(|id| self.services.on_removed(now, id, false));
-                deleted
-                    .iter()
-                    .chain(uncloned)
-                    .for_each(|id| self.services.on_removed(now, id, true));
+                self.services.on_removed(now, deleted, uncloned);
             }
             Event::Decision(decision) => {
                 decision.fencing.iter().for_each(|(node, why)| _ = self.fencing_of(now, node, why));
