@@ -157,6 +157,7 @@ impl Fencer {
                 self.sessions.notify(notice, &text, &mut self.out);
             }
             EngineOutput::Spawn(spawn) => self.out.push(Output::Spawn(spawn)),
+            EngineOutput::Kill(child) => self.out.push(Output::Kill(child)),
             EngineOutput::Log { level, text } => self.log(level, text),
             EngineOutput::Journal(event) => self.out.push(event.to_output()),
             EngineOutput::Panic => {

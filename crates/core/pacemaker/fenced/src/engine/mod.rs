@@ -44,7 +44,7 @@ use std::sync::Arc;
 
 use pcmk_proto::fencer::Message;
 use pcmk_types::FeatureSet;
-use sansio::edge::{Level as LogLevel, Spawn};
+use sansio::edge::{Child, Level as LogLevel, Spawn};
 use sansio::{Mono, Now, Outbox, Rng};
 
 use crate::timers::Timers;
@@ -125,6 +125,8 @@ pub enum EngineOutput {
     },
     /// Start a fence agent.
     Spawn(Spawn),
+    /// Kill a fence agent.
+    Kill(Child),
     /// Reset this node at once, because it is the target of watchdog fencing.
     Panic,
     Journal(Box<event_journal::Event>),
@@ -245,6 +247,7 @@ impl Engine {
             self.broadcast_watchdog_report();
         }
         self.operations.values_mut().for_each(|operation| operation.note_joins(&joined));
+        self.cancel_confirmed(now, &joined);
         for name in lost {
             self.evidence.replace_report(now, &name, None, &mut self.watchdog);
             self.watchdog.record_loss(now, &name);

@@ -69,6 +69,14 @@ impl Engine {
         }));
     }
 
+    /// Kills the agent of a command, if it is running.
+    pub(super) fn kill_agent(&mut self, command: CommandId) {
+        let mut running = self.children.running.iter();
+        if let Some((child, _)) = running.find(|(_, it)| **it == ChildPurpose::Command(command)) {
+            self.out.push(EngineOutput::Kill(*child));
+        }
+    }
+
     /// Logs an agent's stderr, and its stdout if `with_stdout`. Many agents print the reason
     /// for a failure to stdout.
     pub(super) fn log_agent_output(&mut self, agent: &str, event: &ChildEvent, with_stdout: bool) {

@@ -121,6 +121,7 @@ impl Bench {
                 );
             }
             EngineOutput::Log { text, .. } => self.log.push(text),
+            EngineOutput::Kill(_) => self.runs.push("killed".into()),
             EngineOutput::Notify { .. } | EngineOutput::Journal(_) | EngineOutput::Panic => {}
         }
     }

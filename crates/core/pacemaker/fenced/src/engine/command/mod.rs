@@ -361,6 +361,26 @@ impl Engine {
         self.on_command_result(now, id, &result);
     }
 
+    /// [FENCE-37] Drops the commands of a cancelled operation, and kills their agents.
+    pub(super) fn cancel_commands(&mut self, now: Now, operation: &str) {
+        let is_cancelled = |command: &Command| match &command.purpose {
+            CommandPurpose::Request(it) => it.operation_id.as_deref() == Some(operation),
+            CommandPurpose::List(_) | CommandPurpose::Status(_) => false,
+        };
+        let cancelled = self.commands.iter().filter(|(_, command)| is_cancelled(command));
+        for id in cancelled.map(|(id, _)| *id).collect::<Vec<_>>() {
+            let device_id = self.commands.remove(&id).and_then(|command| command.device);
+            self.timers.disarm(&Timer::Delay(id));
+            self.timers.disarm(&Timer::Retry(id));
+            self.kill_agent(id);
+            let Some(device_id) = device_id else { continue };
+            if let Some(device) = self.devices.get_mut(&device_id) {
+                device.queue.retain(|waiting| *waiting != id);
+            }
+            self.start_ready_commands(now, &device_id);
+        }
+    }
+
     /// Starts the next attempt of a command after the pause that follows a failure.
     pub(super) fn retry_command(&mut self, now: Now, id: CommandId) {
         let Some(command) = self.commands.get(&id) else { return };

@@ -177,6 +177,9 @@ impl Engine {
     ) {
         self.cancel_timers(id);
         self.note_unfencing(id);
+        if result.status == Some(ExecStatus::Cancelled) {
+            self.cancel_commands(now, id);
+        }
         let delegate =
             message.find_with_attr("st_delegate").and_then(|node| node.attr("st_delegate"));
         let local_name = self.settings.node_name.clone();
@@ -207,6 +210,7 @@ impl Engine {
             !operation.result.is_ok() && operation.originator.eq_ignore_ascii_case(&local_name);
         let level = if is_error { Level::Error } else { Level::Notice };
         let merged = message.attr("st_op_merged").is_some();
+        self.note_confirmation(id);
         self.report_to_clients(id, level, merged);
         let duplicates = self.operations.get_mut(id).map(|it| std::mem::take(&mut it.duplicates));
         for duplicate in duplicates.unwrap_or_default() {

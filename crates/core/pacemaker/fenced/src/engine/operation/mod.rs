@@ -17,6 +17,7 @@
 
 mod action_result;
 mod begin;
+mod confirmed;
 mod delegate;
 mod finish;
 mod levels;
@@ -157,6 +158,8 @@ struct Progress {
     awaited_delegate: Option<String>,
     /// Whether an unfencing of the target has ended while the devices were being switched off.
     was_unfenced: bool,
+    /// Whether an administrator has since confirmed that the target is fenced.
+    is_confirmed: bool,
     /// The delegate that received the latest request.
     last_delegate: Option<String>,
 }

@@ -216,3 +216,63 @@ fn a_repeated_request_goes_to_another_delegate_after_a_failure_in_a_topology() {
     assert!(bench.request("st_level_add", "", level).is_ok());
     assert_eq!(delegates_of_failing_requests(bench, 4), ["n2", "n4", "n2"]);
 }
+
+/// Fences n3 with an agent that hangs, optionally confirms the fencing of a node, and lets `joined`
+/// join. Returns whether the agent was killed, and the status of a completed operation.
+fn hanging_fencing(confirmed: Option<&str>, joined: &str) -> (bool, Option<ExecStatus>) {
+    let mut bench = Bench::new();
+    bench.register("f", "fence_x", "");
+    bench.set_peers(&["n1", "n2"]);
+    bench.set_peers(&["n1"]);
+    let id = bench.begin_fencing("n3");
+    bench.run_until_spawn();
+    if let Some(target) = confirmed {
+        let text = format!(
+            "<st-reply subt='broadcast' st_op='st_notify'><st_calldata><st_notify_fence \
+             {PEER_OPERATION} st_target='{target}' st_delegate='a human' rc-code='0' \
+             op-status='0'/></st_calldata></st-reply>"
+        );
+        bench.receive("n2", &text);
+    }
+    bench.set_peers(&["n1", joined]);
+    while let Some(output) = bench.engine.poll_output() {
+        bench.perform(output);
+    }
+    let operation = &bench.engine.operations[&id];
+    let status = operation.result.status.filter(|_| operation.state.is_complete());
+    (bench.last_run() == "killed", status)
+}
+
+/// [FENCE-37]
+#[test]
+fn a_pending_fencing_is_cancelled_when_its_confirmed_target_rejoins() {
+    assert_eq!(hanging_fencing(Some("n3"), "n3"), (true, Some(ExecStatus::Cancelled)));
+    for (confirmed, joined) in [(None, "n3"), (Some("n4"), "n3"), (Some("n3"), "n4")] {
+        assert_eq!(hanging_fencing(confirmed, joined), (false, None), "{confirmed:?} {joined}");
+    }
+}
+
+/// [FENCE-20]
+#[test]
+fn no_delegate_is_asked_when_the_operation_is_about_to_time_out() {
+    let is_asked = |remaining: Duration| {
+        let mut bench = Bench::new();
+        bench.set_peers(&["n1", "n2", "n4"]);
+        let id = bench.begin_fencing("n3");
+        for peer in ["n2", "n4"] {
+            let reply = format!(
+                "<st-reply st_op='st_query' st_remote_op='{id}' st_output=''><st_calldata>\
+                 <st_query_result st_target='n3' st-available-devices='1'>\
+                 <st_device_id id='g' st_monitor_verified='1'/>\
+                 </st_query_result></st_calldata></st-reply>"
+            );
+            bench.receive(peer, &reply);
+        }
+        while bench.engine.poll_output().is_some() {}
+        bench.engine.timers.arm(Timer::Total(Arc::clone(&id)), bench.now.mono + remaining);
+        bench.engine.on_delegate_timeout(bench.now, &id);
+        std::iter::from_fn(|| bench.engine.poll_output())
+            .any(|it| matches!(it, EngineOutput::Send { to: Some(to), .. } if to == "n4"))
+    };
+    assert_eq!([500, 5000].map(Duration::from_millis).map(is_asked), [false, true]);
+}

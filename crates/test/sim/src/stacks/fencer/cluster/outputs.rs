@@ -6,7 +6,7 @@ use std::time::Duration;
 use fenced::Engine;
 use fenced::engine::EngineOutput;
 use pcmk_proto::fencer::Message;
-use sansio::edge::{ChildEvent, ChildOutput, Spawn};
+use sansio::edge::{Child, ChildEvent, ChildOutput, Spawn};
 
 use super::{
     ClientReply, DeviceBehaviour, Event, FencerCluster, LATENCY, ObservedOperation, PowerState,
@@ -41,6 +41,7 @@ impl FencerCluster {
                     self.notifications.push(format!("{name} {}", notice.name()));
                 }
                 EngineOutput::Spawn(spawn) => self.run_agent(name, &spawn),
+                EngineOutput::Kill(child) => self.kill_agent(name, child),
                 EngineOutput::Journal(_) => {}
                 EngineOutput::Panic
                     if self.behaviours.get("panic") == Some(&DeviceBehaviour::Hangs) => {}
@@ -145,6 +146,26 @@ impl FencerCluster {
         {
             self.timeouts.insert(attr("st_callid"), limit_s);
         }
+    }
+
+    /// Ends an agent at once. It no longer switches the power.
+    fn kill_agent(&mut self, name: &str, killed: Child) {
+        let incarnation = self.nodes.get(name).map_or(0, |node| node.incarnation);
+        let exit = self.events.iter().find(|(_, event)| {
+            matches!(event, Event::Child { node, incarnation: of, child, .. }
+                if node == name && *of == incarnation && *child == killed)
+        });
+        let Some(exit) = exit.map(|((_, sequence), _)| *sequence) else { return };
+        // `run_agent` schedules the switching right before the exit.
+        self.events.retain(|(_, at), event| {
+            *at != exit && !(*at + 1 == exit && matches!(event, Event::Switch { .. }))
+        });
+        let output = ChildOutput { pid: 9, stdout: Vec::new(), stderr: Vec::new() };
+        let event = ChildEvent::Signalled { signal: 9, output };
+        self.schedule(
+            LATENCY,
+            Event::Child { node: name.into(), incarnation, child: killed, event },
+        );
     }
 
     /// Simulates a fence agent. Its exit status need not match what it does to the power.
