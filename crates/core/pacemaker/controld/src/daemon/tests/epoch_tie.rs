@@ -5,7 +5,8 @@ use super::kit::{Kit, join_request};
 /// A node's `epoch`, `num_updates` and `update-origin`, and whether it has kept quorum.
 type Report = (u32, u32, &'static str, bool);
 
-/// Answers one round with each pair of reports, of n2 and n3. Returns the DC's bumps and syncs.
+/// Answers one round with each pair of reports, of n2 and n3. Returns the DC's bumps and syncs, and
+/// whose configuration it says that it keeps.
 fn requests(rounds: &[[Report; 2]]) -> Vec<String> {
     let mut kit = Kit::new();
     kit.silent.extend([2, 3]);
@@ -20,6 +21,9 @@ fn requests(rounds: &[[Report; 2]]) -> Vec<String> {
         }
     }
     let describe = |text: &str| {
+        if let Some((_, rest)) = text.split_once("Keeping that of ") {
+            return rest.split('.').next().map(str::to_owned);
+        }
         let operation = ["cib_bump", "cib_sync"]
             .into_iter()
             .find(|it| text.contains(&format!("cib_op=\"{it}\"")))?;
@@ -34,12 +38,15 @@ const MINORITY: Report = (80, 9, "n3", false);
 #[test]
 fn the_quorate_partition_wins_with_the_same_epoch() {
     let rounds = [[(80, 1, "n2", true), MINORITY], [(81, 0, "n2", true), MINORITY]];
-    assert_eq!(requests(&rounds), ["cib_bump n2", "cib_sync n2"]);
+    assert_eq!(requests(&rounds), ["cib_bump n2", "n2, which had quorum", "cib_sync n2"]);
 }
 
 #[test]
 fn a_bump_without_effect_is_not_repeated() {
-    assert_eq!(requests(&[[(80, 1, "n2", true), MINORITY]; 2]), ["cib_bump n2", "cib_sync n3"]);
+    assert_eq!(
+        requests(&[[(80, 1, "n2", true), MINORITY]; 2]),
+        ["cib_bump n2", "n3, which had no quorum", "cib_sync n3"]
+    );
 }
 
 #[test]

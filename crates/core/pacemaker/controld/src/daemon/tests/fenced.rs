@@ -316,3 +316,17 @@ fn only_a_manual_confirmation_completes_a_pending_fencing() {
         assert_eq!(kit.state() == State::Transition, is_pending, "{delegate}");
     }
 }
+
+/// [CTRL-83]
+#[test]
+fn an_administrators_unfencing_makes_the_dc_retry_its_own() {
+    let mut kit = fencing();
+    let status = format!("op-status=\"{}\"", pcmk_types::ExecStatus::NoFenceDevice.number());
+    kit.event("stonith-ng", &fenced(last_call(&kit), 1).replace("op-status=\"0\"", &status));
+    assert_eq!(kit.state(), State::Idle);
+    let before = kit.count("pengine", &["pe_calc"]);
+    for (target, calculations) in [("n2", 0), ("n3", 1)] {
+        kit.event("stonith-ng", &notice(target, 0).replace("reboot", "on"));
+        assert_eq!(kit.count("pengine", &["pe_calc"]), before + calculations, "{target}");
+    }
+}

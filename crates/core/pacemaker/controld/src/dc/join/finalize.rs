@@ -93,7 +93,7 @@ impl DcJoin<'_> {
         if !reply.is_ok() {
             return self.on_sync_failed(from, reply);
         }
-        (self.round.sync_retries, self.round.has_bumped) = (0, false);
+        (self.round.sync_retries, self.round.epoch_tie) = (0, None);
         self.restore_feature_set();
         self.set_step(Finalizing::Confirming);
         let checked = CHECKED.map(|phase| self.nodes.roster().in_phase(phase)).concat();

@@ -27,6 +27,13 @@ struct Report {
     origin: Option<String>,
 }
 
+/// A node of each of two partitions that have reached the same epoch through different changes.
+#[derive(Debug)]
+pub(super) struct Tie {
+    quorate: String,
+    inquorate: String,
+}
+
 /// The reports of this round, by node name. Upstream's nodes send none.
 #[derive(Debug, Default)]
 pub(super) struct Partitions(BTreeMap<String, Report>);
@@ -62,24 +69,32 @@ impl Partitions {
 impl DcJoin<'_> {
     /// Raises the epoch on one quorate node, if only `num_updates` makes `best` win against it.
     /// Nodes refuse a CIB with a lower version, so the DC cannot simply sync the quorate one.
-    /// Returns whether the sync must wait for the reply.
+    /// Returns whether the sync must wait for the reply. The repeated round logs who has won.
     pub(super) fn break_epoch_tie(&mut self, best: &str) -> bool {
         let partitions = &self.round.partitions;
+        if let Some(tie) = &self.round.epoch_tie {
+            let is_quorate = partitions.0.get(best).is_some_and(|it| it.has_kept_quorum);
+            let (had, loser) =
+                if is_quorate { ("had", &tie.inquorate) } else { ("had no", &tie.quorate) };
+            let text = format!(
+                "The configuration was changed in two partitions. Keeping that of {best}, which \
+                 {had} quorum. Repeat the changes that were made on {loser}, if they are still needed"
+            );
+            self.rt.log(Level::Warning, text);
+            return false;
+        }
         let quorate = partitions.quorate_instead_of(best, self.nodes);
-        let quorate =
-            quorate.filter(|it| !self.round.has_bumped && partitions.have_diverged(best, it));
-        let Some(host) = quorate else { return false };
-        let text = format!(
-            "The configuration was changed in two partitions. Keeping that of {host}, which had \
-             quorum. Repeat the changes that were made on {best}, if they are still needed"
-        );
-        self.rt.log(Level::Warning, text);
+        let Some(host) = quorate.filter(|it| partitions.have_diverged(best, it)) else {
+            return false;
+        };
+        self.rt
+            .log(Level::Info, format!("Raising the epoch on {host}, because {best} has the same"));
         // A node never replies to another node's change, so a query shows when it is done.
         let request = |operation| CibRequest { host: Some(host), ..CibRequest::new(operation) };
         self.cib.send_without_reply(self.rt, request(Operation::Bump));
         let query = request(Operation::Query).with(CallOptions::NO_CHILDREN);
         self.cib.send(self.rt, query, Purpose::EpochTie);
-        self.round.has_bumped = true;
+        self.round.epoch_tie = Some(Tie { quorate: host.to_owned(), inquorate: best.to_owned() });
         true
     }
 
