@@ -1,6 +1,7 @@
 //! Starts and cancels agents' actions through the executor, and synthesizes the results of those
 //! that cannot be executed.
 
+use agents::Uniqueness;
 use pcmk_types::boolean::is_true;
 use pcmk_types::codes::LegacyCode;
 use pcmk_types::key::op_key;
@@ -148,8 +149,8 @@ impl LocalResources {
         Some(accepted.filter(|_| is_rejected).unwrap_or(&claim.parameters).clone())
     }
 
-    /// Whether two sets of parameters name the same service, apart from users, passwords and the
-    /// parameters that the agent marks as private.
+    /// Whether two sets of parameters differ at most in secrets and their users. A user that changes
+    /// alone may be the service's system account, and a unique parameter may identify the service.
     pub(super) fn differ_only_in_credentials(
         &self,
         agent: &Agent,
@@ -157,11 +158,15 @@ impl LocalResources {
         other: &Parameters,
     ) -> bool {
         let metadata = self.metadata.get(&agent.key());
+        let described = |name: &str| metadata.and_then(|it| it.parameter(name));
+        let is_private =
+            |name: &str| described(name).is_some_and(|it| it.private) || is_secret(Some(name), "");
+        let has_new_secret =
+            other.iter().any(|(name, value)| is_private(name) && one.get(name) != Some(value));
         let is_credential = |name: &str| {
-            metadata.and_then(|it| it.parameter(name)).is_some_and(|it| it.private)
-                || is_secret(Some(name), "")
-                || name.ends_with("user")
-                || name.ends_with("username")
+            let is_user = name.ends_with("user") || name.ends_with("username");
+            (is_private(name) || is_user && has_new_secret)
+                && described(name).is_none_or(|it| it.uniqueness == Uniqueness::None)
         };
         let [mut one, mut other] = [one.clone(), other.clone()];
         one.retain(|name, _| !is_credential(name));

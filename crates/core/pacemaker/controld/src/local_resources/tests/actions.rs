@@ -419,6 +419,18 @@ fn a_status_that_the_dc_does_not_know_is_recorded_as_a_hard_error() {
 
 /// [LRM-6]
 #[test]
+fn a_demotion_gets_a_new_user_only_with_a_new_password() {
+    for (key, has_user) in [("new", true), ("secret", false)] {
+        let mut bench = Bench::new().running();
+        bench.execute("demote", &format!("port='80' root='/a' key='{key}' db_user='b'"));
+        bench.settle();
+        let user = ("OCF_RESKEY_db_user".into(), "b".into());
+        assert_eq!(bench.agents[0].env.contains(&user), has_user, "{key}");
+    }
+}
+
+/// [LRM-6]
+#[test]
 fn a_demotion_gets_the_new_password_of_the_same_service() {
     for (port, expected) in [("80", "new"), ("81", "secret")] {
         let mut bench = Bench::new().running();

@@ -89,6 +89,21 @@ fn a_cleanup_frees_a_resource_whose_parameters_were_wrong() {
     assert_eq!(shown_claim(&mut bench), None);
 }
 
+/// [CLAIM-5]
+#[test]
+fn a_second_probe_extends_the_dcs_timeout() {
+    for (exit, is_extended) in [(7, true), (0, false)] {
+        let mut bench = Bench::new().running();
+        bench.restart_controller();
+        bench.execute("monitor", "probe port='81' root='/a' key='secret'");
+        bench.complete_metadata(AGENT);
+        bench.outputs();
+        bench.exit_agent(exit);
+        let is_extension = |line: &String| line.starts_with("tell") && line.contains("-1:193");
+        assert_eq!(bench.outputs().iter().any(is_extension), is_extended);
+    }
+}
+
 /// [CLAIM-5] The service may be running with the configured parameters.
 #[test]
 fn an_error_with_the_configured_parameters_is_a_failure() {
