@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use ha_xml::digest::md5_hex;
+use pcmk_types::secret::CIB_SECRET;
 
 use super::console::Console;
 use super::error::{ParameterId, SecretError};
@@ -15,8 +16,6 @@ use crate::print::print_error;
 
 /// A secret is stored in `RESOURCE/PARAMETER` below this directory.
 pub(super) const DIRECTORY: &str = "/var/lib/pacemaker/lrm/secrets";
-/// The value that the CIB has instead of a secret.
-const PLACEHOLDER: &str = pcmk_types::secret::CIB_SECRET;
 
 /// A resource parameter that is a secret or is to become one.
 pub(super) struct Secret<'a> {
@@ -33,12 +32,12 @@ impl Secret<'_> {
         self.check_names()?;
         self.check_resource()?;
         let current = self.cib_value();
-        if !self.no_cib && !current.is_empty() && current != PLACEHOLDER && current != value {
+        if !self.no_cib && !current.is_empty() && current != CIB_SECRET && current != value {
             return Err(SecretError::ValueDiffers { id: self.id(), current });
         }
         // The nodes need the files before the placeholder appears in the CIB.
         self.store(value)?;
-        self.set_cib_value(PLACEHOLDER)
+        self.set_cib_value(CIB_SECRET)
     }
 
     pub(super) fn get(&self) -> Result<(), SecretError> {
@@ -158,7 +157,7 @@ impl Secret<'_> {
 
     /// With `--no-cib`, every parameter is assumed to be a secret.
     fn is_placeholder(&self, cib_value: &str) -> bool {
-        self.no_cib || cib_value == PLACEHOLDER
+        self.no_cib || cib_value == CIB_SECRET
     }
 
     /// The parameter's value in the CIB, which is empty if it is not set or cannot be read.

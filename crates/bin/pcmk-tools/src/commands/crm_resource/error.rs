@@ -189,3 +189,16 @@ fn numbered_lines(arguments: &[String]) -> String {
     let count = arguments.len();
     (1..).zip(arguments).map(|(number, text)| format!("[{number} of {count}] {text}\n")).collect()
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_full_disk_is_named_and_keeps_its_exit_status() {
+        let code = ReturnCode(Errno::ENOSPC as i32);
+        let error = CommandError::from(code);
+        assert_eq!(error.to_string(), "Error performing operation: No space left on device");
+        assert_eq!(error.exit_code(), code.exit());
+    }
+}

@@ -6,9 +6,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use agents::{Metadata, Parameter, Uniqueness};
 use ha_xml::NodeRef;
 use pcmk_types::options::{OptionSpec, fencing, primitive};
+use pcmk_types::secret::CIB_SECRET;
 use scheduler::Plan;
 
-use crate::audit::primitives::{AgentDescription, Primitive, SECRET, is_address};
+use crate::audit::primitives::{AgentDescription, Primitive, is_address};
 use crate::audit::report::list;
 use crate::audit::spelling::{advice, similar_name};
 use crate::audit::{Evidence, Report, agent_name, section};
@@ -138,7 +139,7 @@ fn unique_values<'a>(primitive: &'a Primitive<'_>) -> Vec<Vec<(&'a str, &'a str)
     }
     let value = |it: &'a Parameter| {
         let value = primitive.param(&it.name).or(it.default.as_deref())?;
-        (!value.is_empty() && value != SECRET).then_some((it.name.as_str(), value))
+        (!value.is_empty() && value != CIB_SECRET).then_some((it.name.as_str(), value))
     };
     // An agent often derives a default from the resource's ID, so defaults alone do not clash.
     let configured = groups

@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use agents::fence::{DeviceDefinition, parse_host_map};
+use pcmk_types::secret::CIB_SECRET;
 
 use crate::audit::Report;
-use crate::audit::primitives::SECRET;
 use crate::audit::report::list;
 
 /// The agents for a controller that powers only its own machine, whatever the target is.
@@ -38,7 +38,7 @@ pub(crate) fn check<'a>(
             .collect();
         let Some(plugs) = plugs(device, target, hardware.contains_key("ip")) else { continue };
         // Secrets cannot be compared, so such a device is compared only with itself.
-        let has_secret = plugs == SECRET || hardware.values().any(|it| *it == SECRET);
+        let has_secret = plugs == CIB_SECRET || hardware.values().any(|it| *it == CIB_SECRET);
         let scope = if has_secret { &device.id } else { &device.agent };
         for plug in plugs.split(',') {
             let [devices, targets] =

@@ -13,9 +13,6 @@ use scheduler::Plan;
 
 use crate::audit::{Evidence, section, subtree};
 
-/// The value of a parameter that `cibsecret` keeps outside the CIB.
-pub(crate) const SECRET: &str = pcmk_types::secret::CIB_SECRET;
-
 /// The class, provider and type of an agent.
 pub type AgentSpec<'a> = (&'a str, Option<&'a str>, &'a str);
 

@@ -43,6 +43,13 @@ fn what_an_older_node_does_not_report_is_not_checked() {
 }
 
 #[test]
+fn a_read_only_disk_is_reported() {
+    let disk = DiskFacts { path: "/var".into(), is_read_only: true, ..DiskFacts::default() };
+    let facts = NodeFacts { disks: vec![disk], ..NodeFacts::default() };
+    assert_eq!(check(CIB, [NodeFacts::default(), facts]).0, "disk-read-only:n2");
+}
+
+#[test]
 fn only_the_latest_fencing_of_a_known_node_counts() {
     let saw = |target: &str, is_unfencing, succeeded, time| {
         let result =
