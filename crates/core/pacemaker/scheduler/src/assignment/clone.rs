@@ -34,7 +34,9 @@ impl Assigner<'_> {
             self.assign(self.colocations[index].primary, prefer, stop_if_fail);
         }
         for index in self.with_this(rsc) {
-            self.add_dependent_scores(index, rsc);
+            if !self.needs_unpromoted(index) {
+                self.add_dependent_scores(index, rsc);
+            }
         }
         self.score_log.record_scores(self.cluster, rsc, "pcmk__clone_assign");
         let children = self.cluster[rsc].children.clone();

@@ -443,7 +443,8 @@ impl Assigner<'_> {
         };
         for index in list {
             let Colocation { primary, dependent, score, .. } = self.colocations[index];
-            if !walk.follows_primaries && !self.has_influence(index, None) {
+            let counts = || self.has_influence(index, None) && !self.needs_unpromoted(index);
+            if !walk.follows_primaries && !counts() {
                 continue;
             }
             inner.colocation = Some(index);

@@ -5,6 +5,7 @@
 
 use std::collections::BTreeSet;
 
+use pcmk_types::score::INFINITY;
 use sched_model::{Role, RscFlags, RscIdx};
 
 use super::Assigner;
@@ -22,6 +23,36 @@ impl Assigner<'_> {
         });
         all.sort_by_key(|index| self.members_until_dependent(*index, rsc).len());
         all
+    }
+
+    /// Applies colocations that are in the members' order. If a later member cannot run with
+    /// `first`, none of its own count, nor those of the members after it. Returns its position.
+    pub(super) fn apply_by_member(
+        &mut self,
+        all: &[ColocationIdx],
+        first: RscIdx,
+    ) -> Option<usize> {
+        let (mut position, mut saved) = (0, None);
+        for &index in all {
+            let member = self.members_until_dependent(index, first).len();
+            if member > position {
+                position = member;
+                let checkpoint = self.cluster.score_checkpoint(first);
+                saved = Some((self.cluster[first].allowed.clone(), checkpoint));
+            }
+            let colocation = &self.colocations[index];
+            let is_required =
+                colocation.score.abs() >= INFINITY && colocation.dependent_role < Role::Promoted;
+            if !self.apply_this_with(index, first)
+                && is_required
+                && let Some((scores, checkpoint)) = saved
+            {
+                self.cluster[first].allowed = scores;
+                self.cluster.rollback_score_history(first, checkpoint);
+                return Some(position);
+            }
+        }
+        None
     }
 
     /// If `first` has a colocation on behalf of a later member, the members after `first` up to that

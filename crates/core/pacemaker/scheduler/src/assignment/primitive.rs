@@ -73,15 +73,14 @@ impl Assigner<'_> {
     /// Applies the mandatory colocations and then the optional ones. In each pass, the resource's
     /// primaries come before the dependents in `with_this`.
     pub(super) fn apply_all_colocations(&mut self, rsc: RscIdx, with_this: &[ColocationIdx]) {
-        let this_with = self.guiding_colocations(rsc);
+        let mut this_with = self.guiding_colocations(rsc);
         for mandatory in [true, false] {
             let fits = |this: &Self, index: &ColocationIdx| {
                 (this.colocations[*index].score.abs() >= INFINITY) == mandatory
             };
-            for index in
-                this_with.iter().filter(|index| fits(self, index)).copied().collect::<Vec<_>>()
-            {
-                self.apply_this_with(index, rsc);
+            let own: Vec<_> = this_with.iter().filter(|index| fits(self, index)).copied().collect();
+            if let Some(excluded) = self.apply_by_member(&own, rsc) {
+                this_with.retain(|it| self.members_until_dependent(*it, rsc).len() < excluded);
             }
             if !with_this.is_empty() {
                 self.ban_full_nodes(rsc);
@@ -96,8 +95,8 @@ impl Assigner<'_> {
 
     /// Assigns a colocation's primary if necessary, and applies the colocation to `rsc`. An
     /// optional anti-colocation, one for the promoted role, or one of a later group member is undone
-    /// if it leaves no node.
-    fn apply_this_with(&mut self, index: ColocationIdx, rsc: RscIdx) {
+    /// if it leaves no node. Returns whether it stays applied.
+    pub(super) fn apply_this_with(&mut self, index: ColocationIdx, rsc: RscIdx) -> bool {
         let colocation = &self.colocations[index];
         let (primary, score) = (colocation.primary, colocation.score);
         let members = self.members_until_dependent(index, rsc).to_vec();
@@ -130,7 +129,9 @@ impl Assigner<'_> {
                      allowed"
                 )
             });
+            return false;
         }
+        true
     }
 
     /// Bans a resource that must be stopped, and keeps one from starting or being promoted under

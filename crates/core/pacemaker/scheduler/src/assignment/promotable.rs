@@ -132,6 +132,12 @@ impl Assigner<'_> {
         }
     }
 
+    /// [SCHED-95] Whether a colocation is with the unpromoted role. The clone's scores rank the
+    /// instances for promotion, so such a dependent would attract the role that it must avoid.
+    pub(super) fn needs_unpromoted(&self, index: ColocationIdx) -> bool {
+        self.cluster.verdict.is_planned && self.colocations[index].primary_role == Role::Unpromoted
+    }
+
     /// Decides which instances are promoted.
     pub(super) fn set_instance_roles(&mut self, clone: RscIdx) {
         for (_, entry) in self.cluster[clone].allowed.iter_mut() {

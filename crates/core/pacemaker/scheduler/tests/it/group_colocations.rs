@@ -49,6 +49,22 @@ fn a_group_does_not_follow_a_member_to_where_that_is_banned() {
 
 /// [SCHED-94]
 #[test]
+fn a_group_does_not_follow_a_member_whose_other_colocation_cannot_be_met() {
+    for (near, far) in [("a", "b"), ("b", "a")] {
+        let small = group(&[])
+            .primitive("a", &[], "")
+            .primitive("b", &[], "")
+            .constraint(&(with("backup", "a", "INFINITY") + &with("backup", "b", "INFINITY")))
+            .constraint(&(location(near, "two", "-INFINITY") + &location(far, "one", "-INFINITY")))
+            .constraint(&location("db", "one", "100"))
+            .ran(0, "db", "start", 0);
+        let all = changes(&small.status(PLANNED));
+        assert!(!all.iter().any(|it| it.starts_with("db_")), "{far}: {all:?}");
+    }
+}
+
+/// [SCHED-94]
+#[test]
 fn the_primary_of_a_later_member_still_follows_the_first() {
     let small = group(&[])
         .primitive("x", &[], "")

@@ -412,3 +412,22 @@ fn a_promoted_instance_that_an_order_restarts_is_promoted_again() {
     let keys = ["db_demote_0", "db_stop_0", "base_start_0", "db_start_0", "db_promote_0"];
     assert_sequence(&restarting.status(crate::planned::PLANNED), &keys);
 }
+
+/// [SCHED-95]
+#[test]
+fn a_sticky_dependent_of_the_unpromoted_role_does_not_attract_the_promotion() {
+    let small = cluster(2)
+        .resource(&database(("notify", "false")))
+        .primitive("reader", &[("resource-stickiness", "100")], "")
+        .constraint(
+            "<rsc_colocation id='c' rsc='reader' with-rsc='dbs' with-rsc-role='Unpromoted' \
+             score='INFINITY'/>",
+        )
+        .attribute(0, "master-db", "1001")
+        .attribute(1, "master-db", "1000")
+        .history(0, monitored("promote", 10_000, 8))
+        .ran(1, "db", "start", 0)
+        .ran(1, "reader", "start", 0);
+    assert!(does(&small, "db_demote"));
+    assert!(!does(&small.status(crate::planned::PLANNED), "db_demote"));
+}
