@@ -284,7 +284,9 @@ impl Controller {
             FencerEvent::Notification(notification) => {
                 fencing::send_alert(&self.rt, &mut self.executors, &notification);
                 let has_joined = self.join.has_joined();
-                if self.fencing().is_of_earlier_boot(&notification, has_joined) {
+                if self.fencing().is_of_earlier_boot(&notification, has_joined)
+                    || self.fencing().is_superseded(&notification)
+                {
                     return;
                 }
                 self.fencing().on_notification(&notification);

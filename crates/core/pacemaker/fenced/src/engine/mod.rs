@@ -247,7 +247,6 @@ impl Engine {
             self.broadcast_watchdog_report();
         }
         self.operations.values_mut().for_each(|operation| operation.note_joins(&joined));
-        self.cancel_confirmed(now, &joined);
         for name in lost {
             self.evidence.replace_report(now, &name, None, &mut self.watchdog);
             self.watchdog.record_loss(now, &name);

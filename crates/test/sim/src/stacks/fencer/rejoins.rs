@@ -44,25 +44,20 @@ fn a_peers_history_does_not_end_an_operation_of_its_owner() {
 
 /// [FENCE-37]
 #[test]
-fn a_slow_device_fences_a_confirmed_node_only_until_it_rejoins() {
+fn a_slow_device_does_not_fence_a_node_after_a_manual_confirmation() {
     for delay in ["0s", "15s"] {
-        for rejoins in [false, true] {
-            let mut sim =
-                FencerCluster::new(3, 1, &[power("power", &[("pcmk_delay_base", delay)])]);
-            sim.agent_time = Duration::from_secs(40);
-            sim.partition(&[&["n1", "n2"], &["n3"]]);
-            sim.run(DETECTION_TIME * 2);
-            let call = sim.fence("n1", "n3", "reboot");
-            sim.run(DETECTION_TIME);
-            let confirm = "<f st_target='n3' st_device_action='off'/>";
-            let confirmation = sim.request("n2", "st_fence", options::MANUAL_ACK, confirm);
-            assert!(succeeded(&mut sim, &confirmation));
-            if rejoins {
-                sim.partition(&[]);
-            }
-            assert_eq!(succeeded(&mut sim, &call), !rejoins, "{delay}");
-            sim.run(Duration::from_secs(60));
-            assert_eq!(sim.power_log.is_empty(), rejoins, "{delay}");
-        }
+        let mut sim = FencerCluster::new(3, 1, &[power("power", &[("pcmk_delay_base", delay)])]);
+        sim.agent_time = Duration::from_secs(40);
+        sim.kill("n3");
+        sim.run(DETECTION_TIME * 2);
+        let call = sim.fence("n1", "n3", "reboot");
+        sim.run(DETECTION_TIME);
+        let confirm = "<f st_target='n3' st_device_action='off'/>";
+        let confirmation = sim.request("n2", "st_fence", options::MANUAL_ACK, confirm);
+        assert!(succeeded(&mut sim, &confirmation));
+        sim.restore("n3");
+        assert!(!succeeded(&mut sim, &call), "{delay}");
+        sim.run(Duration::from_secs(60));
+        assert_eq!(sim.power_log, Vec::<String>::new(), "{delay}");
     }
 }

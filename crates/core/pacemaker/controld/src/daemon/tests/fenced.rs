@@ -330,3 +330,19 @@ fn an_administrators_unfencing_makes_the_dc_retry_its_own() {
         assert_eq!(kit.count("pengine", &["pe_calc"]), before + calculations, "{target}");
     }
 }
+
+/// [CTRL-84]
+#[test]
+fn a_success_does_not_count_if_it_began_before_the_previous_one() {
+    for (age_ms, records) in [(9000, 1), (1000, 2)] {
+        let mut kit = Kit::idle_dc();
+        let age = format!("st_age_ms='{age_ms}' st_target=");
+        for _ in 0..2 {
+            let old = messaging::cluster::ConfiguredNode { uuid: "9".into(), name: "n9".into() };
+            kit.core.nodes.with_cache(|peers| peers.set_configured(&[old]));
+            kit.event("stonith-ng", &notice("n9", 0).replace("st_target=", &age));
+            kit.advance(5);
+        }
+        assert_eq!(kit.count("cib_shm", &["uname=\"n9\"", "expected=\"down\""]), records);
+    }
+}

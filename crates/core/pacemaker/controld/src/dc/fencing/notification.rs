@@ -2,6 +2,7 @@
 
 use messaging::cluster::MembershipState;
 use pcmk_proto::fencer::MANUAL_DELEGATE;
+use pcmk_types::ExecStatus;
 use sansio::edge::Level;
 use sansio::{Mono, mutant};
 
@@ -44,6 +45,28 @@ impl Fencing<'_> {
             self.state.clear_failures(target);
         }
         is_earlier
+    }
+
+    /// [CTRL-84] Whether another fencing of the target has succeeded since a successful operation
+    /// began. The target may have run services since, and the agent may have acted before that.
+    pub(crate) fn is_superseded(&mut self, event: &FenceNotification) -> bool {
+        if !event.result.is_ok() || event.action == "on" {
+            return false;
+        }
+        let (now, target) = (self.rt.now().mono, event.target.to_ascii_lowercase());
+        let previous = self.state.fenced_at.get(&target).zip(event.age);
+        let is_superseded = previous.is_some_and(|(at, age)| *at + age > now);
+        if is_superseded {
+            let FenceNotification { target, executioner, id, .. } = event;
+            let text = format!(
+                "Node {target} was fenced by {executioner}, but an operation that ended earlier \
+                 has already counted | event={id}"
+            );
+            self.rt.log(Level::Notice, text);
+        } else {
+            self.state.fenced_at.insert(target, now);
+        }
+        is_superseded
     }
 
     /// Whether the current DC has requested a fencing, and is not its target.
@@ -91,7 +114,7 @@ impl Fencing<'_> {
         self.rt.log(Level::Notice, text);
         if result.is_ok() {
             self.state.clear_failures(target);
-        } else if !self.fsm.is_dc() {
+        } else if !self.fsm.is_dc() && result.status() != ExecStatus::Cancelled {
             // The DC counts the failure when it gets the result of its request.
             self.state.count_failure(target);
         }

@@ -210,12 +210,12 @@ impl Engine {
             !operation.result.is_ok() && operation.originator.eq_ignore_ascii_case(&local_name);
         let level = if is_error { Level::Error } else { Level::Notice };
         let merged = message.attr("st_op_merged").is_some();
-        self.note_confirmation(id);
         self.report_to_clients(id, level, merged);
         let duplicates = self.operations.get_mut(id).map(|it| std::mem::take(&mut it.duplicates));
         for duplicate in duplicates.unwrap_or_default() {
             self.complete_duplicate(now, id, &duplicate);
         }
+        self.supersede_pending(now, id);
     }
 
     /// Gives a merged operation the result of the operation that it was merged with.

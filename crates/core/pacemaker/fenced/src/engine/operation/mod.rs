@@ -17,7 +17,6 @@
 
 mod action_result;
 mod begin;
-mod confirmed;
 mod delegate;
 mod finish;
 mod levels;
@@ -26,6 +25,7 @@ mod peer_loss;
 mod query;
 mod rotation;
 mod self_fencing;
+mod superseded;
 mod timeouts;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -158,8 +158,6 @@ struct Progress {
     awaited_delegate: Option<String>,
     /// Whether an unfencing of the target has ended while the devices were being switched off.
     was_unfenced: bool,
-    /// Whether an administrator has since confirmed that the target is fenced.
-    is_confirmed: bool,
     /// The delegate that received the latest request.
     last_delegate: Option<String>,
 }
@@ -184,8 +182,8 @@ pub(super) struct Operation {
     created: Mono,
     /// The operation's duration, as measured by its originator.
     age_ms: Option<u64>,
-    /// Whether the target's fencer has joined since the operation began. The operation's success
-    /// may then concern an earlier boot of the target.
+    /// Whether the target's fencer has joined since the operation began, or another operation has
+    /// fenced the target. The operation's success may then concern an earlier boot of the target.
     pub(super) has_target_returned: bool,
     /// When it completed, in seconds and nanoseconds since the epoch.
     pub(super) completed_at: (i64, i64),

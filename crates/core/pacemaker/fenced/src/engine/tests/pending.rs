@@ -217,39 +217,51 @@ fn a_repeated_request_goes_to_another_delegate_after_a_failure_in_a_topology() {
     assert_eq!(delegates_of_failing_requests(bench, 4), ["n2", "n4", "n2"]);
 }
 
-/// Fences n3 with an agent that hangs, optionally confirms the fencing of a node, and lets `joined`
-/// join. Returns whether the agent was killed, and the status of a completed operation.
-fn hanging_fencing(confirmed: Option<&str>, joined: &str) -> (bool, Option<ExecStatus>) {
+/// Fences n3 with an agent that hangs. An operation of n2 then fences `target` through `delegate`.
+fn hanging_fencing(target: &str, delegate: &str) -> (Bench, Arc<str>) {
     let mut bench = Bench::new();
     bench.register("f", "fence_x", "");
-    bench.set_peers(&["n1", "n2"]);
     bench.set_peers(&["n1"]);
     let id = bench.begin_fencing("n3");
     bench.run_until_spawn();
-    if let Some(target) = confirmed {
-        let text = format!(
-            "<st-reply subt='broadcast' st_op='st_notify'><st_calldata><st_notify_fence \
-             {PEER_OPERATION} st_target='{target}' st_delegate='a human' rc-code='0' \
-             op-status='0'/></st_calldata></st-reply>"
-        );
-        bench.receive("n2", &text);
-    }
-    bench.set_peers(&["n1", joined]);
+    let text = format!(
+        "<st-reply subt='broadcast' st_op='st_notify'><st_calldata><st_notify_fence \
+         {PEER_OPERATION} st_target='{target}' st_delegate='{delegate}' rc-code='0' \
+         op-status='0'/></st_calldata></st-reply>"
+    );
+    bench.receive("n2", &text);
     while let Some(output) = bench.engine.poll_output() {
         bench.perform(output);
     }
-    let operation = &bench.engine.operations[&id];
-    let status = operation.result.status.filter(|_| operation.state.is_complete());
-    (bench.last_run() == "killed", status)
+    (bench, id)
 }
 
 /// [FENCE-37]
 #[test]
-fn a_pending_fencing_is_cancelled_when_its_confirmed_target_rejoins() {
-    assert_eq!(hanging_fencing(Some("n3"), "n3"), (true, Some(ExecStatus::Cancelled)));
-    for (confirmed, joined) in [(None, "n3"), (Some("n4"), "n3"), (Some("n3"), "n4")] {
-        assert_eq!(hanging_fencing(confirmed, joined), (false, None), "{confirmed:?} {joined}");
-    }
+fn a_manual_confirmation_cancels_a_pending_fencing_and_kills_its_agent() {
+    let outcome = |(target, delegate)| {
+        let (bench, id) = hanging_fencing(target, delegate);
+        let operation = &bench.engine.operations[&id];
+        let status = operation.result.status.filter(|_| operation.state.is_complete());
+        (bench.last_run() == "killed", status)
+    };
+    assert_eq!(outcome(("n3", "a human")), (true, Some(ExecStatus::Cancelled)));
+    assert_eq!([("n4", "a human"), ("n3", "n2")].map(outcome), [(false, None); 2]);
+}
+
+/// [FENCE-37]
+#[test]
+fn a_request_is_not_merged_with_an_operation_that_another_has_overtaken() {
+    let is_merged = |target| {
+        let (mut bench, _) = hanging_fencing(target, "n2");
+        let text = "<stonith_command st_op='st_fence' st_callid='1'><st_calldata>\
+                    <fence st_target='n3' st_device_action='off'/></st_calldata></stonith_command>";
+        let client = Client { id: "second".into(), name: "other".into(), privileged: true };
+        let request = Message::parse(text.as_bytes()).expect("XML");
+        bench.engine.handle_client_message(bench.now, &client, &request);
+        bench.engine.operations.values().any(|it| it.state.name() == "duplicate")
+    };
+    assert_eq!(["n4", "n3"].map(is_merged), [true, false]);
 }
 
 /// [FENCE-20]
