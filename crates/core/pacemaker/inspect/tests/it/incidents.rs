@@ -466,6 +466,16 @@ fn the_outage_of_a_deleted_resource_ends() {
 }
 
 #[test]
+fn a_failed_fencing_ends_when_the_remote_node_is_connected_again() {
+    let mut journals = Journals::default();
+    journals.action_on("far", 0, "n1", "start", ocf::OK);
+    journals.action_on("far", 100, "n1", "monitor", ocf::UNKNOWN_ERROR);
+    journals.fences(102, "far", false);
+    journals.action_on("far", 120, "n1", "start", ocf::OK);
+    assert_ne!(journals.only_incident().outcome, Outcome::Pending);
+}
+
+#[test]
 fn a_confirmation_by_hand_is_not_called_a_fencing() {
     let mut journals = Journals::with_web_on_n2();
     journals.loses(105, "n1", "n2", true);

@@ -29,6 +29,15 @@ impl Grouper {
         (self.drafts[draft].fencing.get(node) == Some(&FencingState::Abandoned)).then_some(draft)
     }
 
+    /// A remote node that could not be fenced remains a member, so only the start of its connection
+    /// shows that it is back.
+    pub(super) fn on_start(&mut self, entry: &Entry, resource: &str) {
+        let state = self.absent.get(resource).and_then(|it| self.drafts[*it].fencing.get(resource));
+        if matches!(state, Some(FencingState::Failed(_))) {
+            self.on_return(entry, resource);
+        }
+    }
+
     pub(super) fn on_fencing_request(
         &mut self,
         entry: &Entry,

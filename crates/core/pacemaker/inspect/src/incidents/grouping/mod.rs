@@ -10,6 +10,7 @@ mod nodes;
 use std::collections::{BTreeMap, BTreeSet};
 
 use event_journal::Event;
+use pcmk_types::ocf;
 
 use super::cause::Cause;
 use super::draft::{Draft, Drafts, REACTION_MS};
@@ -116,7 +117,11 @@ impl Grouper {
                 if self.pending.remove(&(action.node.clone(), action.resource.clone())) {
                     self.last_result_ms = now;
                 }
-                return self.on_result(now, action, result);
+                let draft = self.on_result(now, action, result);
+                if action.task == "start" && result.exit == Some(ocf::OK) {
+                    self.on_start(entry, &action.resource);
+                }
+                return draft;
             }
             Event::MonitorChanged { resource, previous_run_ms } => {
                 self.services.on_monitor_changed(recorder, resource, before(now, *previous_run_ms));
