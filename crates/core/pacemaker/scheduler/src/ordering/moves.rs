@@ -1,4 +1,5 @@
-//! [SCHED-80] Keeps a healthy resource running until the fencing that its next start waits for.
+//! [SCHED-80] Keeps a healthy resource running until the fencing or unfencing that its next start
+//! waits for.
 //!
 //! A stop does not wait for a fencing by itself. If that fencing fails, a resource that only had to
 //! move would stay down.
@@ -46,7 +47,6 @@ pub(super) fn order_moves_after_fencing(
     let is_fencing = |idx: &ActionIdx| {
         let action = &cluster.actions[*idx];
         action.task == Task::Stonith
-            && action.meta("stonith_action") != Some("on")
             && !action.is(ActionFlags::PSEUDO)
             && belongs_in_graph(cluster, *idx)
     };
@@ -80,8 +80,13 @@ fn actions_after(cluster: &Cluster, first: ActionIdx) -> BTreeSet<ActionIdx> {
     while let Some(idx) = worklist.pop() {
         let action = &cluster.actions[idx];
         let edges = action.after.iter().filter(|edge| {
-            let is_same_node = cluster.actions[edge.action].node == action.node;
-            !edge.relation.is_empty() && (is_same_node || !edge.relation.intersects(same_node_only))
+            let then = &cluster.actions[edge.action];
+            // An order between two nodes is disabled only in the later action's copy.
+            let is_disabled = edge.relation.contains(OrderingFlags::IF_ON_SAME_NODE)
+                && then.before.iter().all(|it| it.action != idx || it.relation.is_empty());
+            !edge.relation.is_empty()
+                && !is_disabled
+                && (then.node == action.node || !edge.relation.intersects(same_node_only))
         });
         let next = edges.map(|edge| edge.action);
         worklist.extend(next.filter(|it| belongs_in_graph(cluster, *it) && found.insert(*it)));
@@ -188,7 +193,8 @@ fn urgent_actions(
                 || it.relation.contains(OrderingFlags::THEN_IMPLIES_FIRST)
                 || owner(it.action) == owner(idx)
         });
-        let mut next = Vec::from_iter(inputs.map(|it| it.action));
+        let mut next =
+            Vec::from_iter(inputs.filter(|it| !it.relation.is_empty()).map(|it| it.action));
         if ends_a_role(cluster, idx) {
             next.extend(dependent_stops(cluster, colocations, idx, stops));
         }

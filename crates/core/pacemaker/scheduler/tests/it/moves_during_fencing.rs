@@ -37,6 +37,22 @@ fn a_healthy_resource_is_stopped_after_the_fencing() {
 }
 
 #[test]
+fn a_healthy_resource_is_stopped_after_the_unfencing_of_its_next_node() {
+    let cluster = TestCluster::of(2)
+        .fencing()
+        .option("enable-startup-probes", "false")
+        .resource(
+            "<primitive id='disk' class='stonith' type='fence_scsi'><meta_attributes id='m'>\
+             <nvpair id='p' name='provides' value='unfencing'/></meta_attributes></primitive>",
+        )
+        .primitive("db", &[], "")
+        .constraint("<rsc_location id='l' rsc='db' node='one' score='50'/>")
+        .attribute(1, "#node-unfenced", "1")
+        .ran(1, "db", "start", 0);
+    assert!(is_sequence(&cluster.status(PLANNED), &["stonith-one-on", "db_stop_0"]));
+}
+
+#[test]
 fn the_members_of_a_group_and_colocated_resources_wait_together() {
     let members = primitive("db", &[], "") + &primitive("app", &[], "");
     let group =
