@@ -123,10 +123,11 @@ impl Assigner<'_> {
         let colocation = self.colocations[index].clone();
         let mandatory = colocation.score >= INFINITY;
         let needs_promoted = colocation.primary_role >= Role::Promoted;
+        let needs_role = needs_promoted || self.needs_unpromoted(index);
         // [SCHED-82] Pairing would accept any replica, whatever its role.
         let follows_promotion = self.cluster.verdict.is_planned
             && mandatory
-            && needs_promoted
+            && needs_role
             && colocation.dependent_role != Role::Promoted
             && self.cluster[dependent].is(RscFlags::UNASSIGNED);
         // [SCHED-25] Pairing would keep the dependent away from one replica only.
@@ -148,8 +149,8 @@ impl Assigner<'_> {
             .iter()
             .filter(|replica| !self.cluster.any_has(replica.container, RscFlags::BLOCKED))
             .filter(|replica| {
-                !needs_promoted
-                    || replica.child.is_some_and(|c| self.cluster[c].next_role >= Role::Promoted)
+                let is_promoted = |child: RscIdx| self.cluster[child].next_role >= Role::Promoted;
+                !needs_role || replica.child.is_some_and(is_promoted) == needs_promoted
             })
             .filter_map(|replica| self.cluster.location(replica.container, LocationKind::Assigned))
             .map(|node| (node, 0))

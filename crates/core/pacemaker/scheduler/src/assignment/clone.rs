@@ -29,6 +29,7 @@ impl Assigner<'_> {
         self.cluster[rsc].flags.insert(RscFlags::ASSIGNING);
         if self.cluster[rsc].is(RscFlags::PROMOTABLE) {
             self.add_promotion_scores(rsc);
+            self.save_own_scores(rsc);
         }
         for index in self.this_with(rsc) {
             self.assign(self.colocations[index].primary, prefer, stop_if_fail);

@@ -21,7 +21,7 @@ mod utilization;
 mod walks;
 
 use std::cmp::Ordering;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use pcmk_types::score::INFINITY;
 use sched_model::node_table::NodeTable;
@@ -76,6 +76,8 @@ struct Assigner<'a> {
     chains: ChainSums,
     /// Set when an optional colocation is dropped because it would leave its dependent no node.
     has_rolled_back: bool,
+    /// The scores of promotable instances before their colocations were applied (SCHED-95).
+    own_scores: BTreeMap<RscIdx, NodeTable>,
 }
 
 impl<'a> Assigner<'a> {
@@ -99,6 +101,7 @@ impl<'a> Assigner<'a> {
             group_tail: None,
             chains: ChainSums::default(),
             has_rolled_back: false,
+            own_scores: BTreeMap::new(),
         }
     }
 

@@ -138,6 +138,15 @@ impl Assigner<'_> {
         self.cluster.verdict.is_planned && self.colocations[index].primary_role == Role::Unpromoted
     }
 
+    /// [SCHED-95] Saves the instances' scores, if a resource must run with the unpromoted role.
+    pub(super) fn save_own_scores(&mut self, clone: RscIdx) {
+        if self.with_this(clone).into_iter().any(|index| self.needs_unpromoted(index)) {
+            for &instance in &self.cluster[clone].children {
+                self.own_scores.insert(instance, self.cluster[instance].allowed.clone());
+            }
+        }
+    }
+
     /// Decides which instances are promoted.
     pub(super) fn set_instance_roles(&mut self, clone: RscIdx) {
         for (_, entry) in self.cluster[clone].allowed.iter_mut() {
@@ -403,7 +412,10 @@ impl Assigner<'_> {
                 self.because_of_colocation(index);
                 self.cluster.record_score_changes(dependent);
             }
-            let node_score = self.assigned_score(instance);
+            // [SCHED-95] The assigned score includes the preferences of the promoted role's dependents.
+            let own = self.own_scores.get(&instance).filter(|_| primary_role == Role::Unpromoted);
+            let own = own.and_then(|scores| scores.get(node)).map(|entry| entry.score.max(0));
+            let node_score = own.unwrap_or_else(|| self.assigned_score(instance));
             affected.insert(0, (node, node_score));
         }
         if score >= INFINITY && (dependent_role != Role::Promoted || primary_role != Role::Promoted)

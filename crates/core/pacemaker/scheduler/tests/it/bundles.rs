@@ -145,6 +145,17 @@ fn a_clone_runs_only_with_the_promoted_replica() {
 
 /// [SCHED-82]
 #[test]
+fn a_dependent_of_the_unpromoted_role_avoids_the_promoted_replica() {
+    let constraints = "<rsc_location id='l' rsc='reader' node='two' score='5'/>\
+        <rsc_colocation id='c' rsc='reader' with-rsc='db' with-rsc-role='Unpromoted' score='INFINITY'/>";
+    for (status, start) in [("", "reader_start_0 two"), (PLANNED, "reader_start_0 one")] {
+        let small = resized(2).primitive("reader", &[], "").constraint(constraints);
+        assert!(small.status(status).actions().contains(&start.into()), "{start}");
+    }
+}
+
+/// [SCHED-82]
+#[test]
 fn a_promotable_bundle_runs_with_the_promoted_replica() {
     let other = bundle("podman", 2, 11).replace("'db'", "'app'").replace("\"p", "\"q");
     let colocation = "<rsc_colocation id='c' rsc='app' with-rsc='db' with-rsc-role='Promoted' score='INFINITY'/>";

@@ -431,3 +431,27 @@ fn a_sticky_dependent_of_the_unpromoted_role_does_not_attract_the_promotion() {
     assert!(does(&small, "db_demote"));
     assert!(!does(&small.status(crate::planned::PLANNED), "db_demote"));
 }
+
+/// [SCHED-95]
+#[test]
+fn the_preferences_of_a_writer_do_not_move_the_reader() {
+    let mut small = cluster(3)
+        .resource(&database(("notify", "false")))
+        .constraint("<rsc_location id='l' rsc='writer' node='three' score='400'/>")
+        .history(0, monitored("promote", 10_000, 8));
+    for (node, id, role) in [(0, "writer", "Promoted"), (1, "reader", "Unpromoted")] {
+        let colocation = format!(
+            "<rsc_colocation id='c{node}' rsc='{id}' with-rsc='dbs' with-rsc-role='{role}' \
+             score='INFINITY'/>"
+        );
+        small = small
+            .primitive(id, &[("resource-stickiness", "100")], "")
+            .constraint(&colocation)
+            .ran(node, id, "start", 0)
+            .ran(node + 1, "db", "start", 0)
+            .attribute(node + 1, "master-db", "100");
+    }
+    let small = small.attribute(0, "master-db", "5000");
+    assert!(does(&small, "reader_stop"));
+    assert!(!does(&small.status(crate::planned::PLANNED), "reader_stop"));
+}
