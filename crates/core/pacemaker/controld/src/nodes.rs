@@ -3,6 +3,8 @@
 mod roster;
 pub(crate) mod status;
 
+use std::collections::BTreeMap;
+
 use ha_xml::NodeRef;
 use messaging::cluster::{DaemonType, Destination, KnownNode, MembershipState, Peer, PeerCache};
 use messaging::cpg::{Cluster, Routed};
@@ -26,6 +28,8 @@ pub(crate) struct Nodes {
     /// Known once the controller has joined the CPG group.
     local: Option<LocalNode>,
     roster: Roster,
+    /// When each remote node was last connected to a host, by name in lower case.
+    connected_at: BTreeMap<String, Mono>,
     /// The sequence number of the current ring, or 0 before the first.
     membership_id: u64,
     is_quorate: bool,
@@ -47,6 +51,7 @@ impl Nodes {
             cluster: Cluster::new(config),
             local: None,
             roster: Roster::default(),
+            connected_at: BTreeMap::new(),
             membership_id: 0,
             is_quorate: false,
             has_been_quorate: false,
@@ -239,11 +244,21 @@ impl Nodes {
         state: MembershipState,
         host: Option<&str>,
     ) {
+        let previous = self.cache().remote_named(name);
+        let is_unchanged =
+            previous.is_some_and(|it| it.state == Some(state) && it.host.as_deref() == host);
+        if state == MembershipState::Member && !is_unchanged {
+            self.connected_at.insert(name.to_ascii_lowercase(), now.mono);
+        }
         self.with_cache(|peers| {
             peers.get_or_insert_remote(name);
             peers.set_remote_host(now, name, host);
             peers.set_remote_state(now, name, state);
         });
+    }
+
+    pub(crate) fn remote_connected_at(&self, name: &str) -> Option<Mono> {
+        self.connected_at.get(&name.to_ascii_lowercase()).copied()
     }
 
     /// Whether the node is a member and its controller is in the group.

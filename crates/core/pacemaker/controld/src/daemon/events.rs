@@ -284,9 +284,7 @@ impl Controller {
             FencerEvent::Notification(notification) => {
                 fencing::send_alert(&self.rt, &mut self.executors, &notification);
                 let has_joined = self.join.has_joined();
-                if self.fencing().is_of_earlier_boot(&notification, has_joined)
-                    || self.fencing().is_superseded(&notification)
-                {
+                if self.fencing().is_of_earlier_boot(&notification, has_joined) {
                     return;
                 }
                 self.fencing().on_notification(&notification);

@@ -73,8 +73,6 @@ pub(crate) struct FencingState {
     queued: Vec<ActionRef>,
     /// Consecutive failures, by target in lower case.
     failures: BTreeMap<String, u32>,
-    /// When the last success was applied, by target in lower case.
-    fenced_at: BTreeMap<String, Mono>,
     /// Nodes that were fenced while there was no DC, or that were the DC. If this node becomes
     /// the next DC, it records them as down.
     unrecorded: Vec<String>,
@@ -93,7 +91,6 @@ impl FencingState {
             pending: BTreeMap::new(),
             queued: Vec::new(),
             failures: BTreeMap::new(),
-            fenced_at: BTreeMap::new(),
             unrecorded: Vec::new(),
             retry_delay: None,
             empty_at: None,

@@ -95,6 +95,8 @@ pub(crate) struct NodeRecord {
     pub(crate) was_idle: bool,
     /// When this controller saw the node's controller join the group.
     pub(crate) controller_started_at: Option<Mono>,
+    /// The `controller_started_at` of the last controller whose join this node has confirmed as DC.
+    pub(crate) admitted_start: Option<Mono>,
     /// Until when the DC waits for the node's controller to be respawned.
     respawn_deadline: Option<Mono>,
     /// The node's transient attributes stay in the CIB for a respawned controller.
@@ -142,6 +144,9 @@ impl Roster {
         let record = self.entry(node);
         record.join = phase;
         record.is_idle &= phase == JoinPhase::None;
+        if phase == JoinPhase::Confirmed {
+            record.admitted_start = record.controller_started_at;
+        }
     }
 
     pub(crate) fn reset_joins(&mut self) {

@@ -331,18 +331,38 @@ fn an_administrators_unfencing_makes_the_dc_retry_its_own() {
     }
 }
 
-/// [CTRL-84]
+/// Whether the controller applies the success of an operation that began `age_ms` ago.
+fn counts(kit: &mut Kit, target: &str, age_ms: u32) -> bool {
+    let age = format!("st_age_ms='{age_ms}' st_target=");
+    kit.event("stonith-ng", &notice(target, 0).replace("st_target=", &age));
+    kit.count("log", &["was terminated"]) == 1
+}
+
+/// [CTRL-67]
 #[test]
-fn a_success_does_not_count_if_it_began_before_the_previous_one() {
-    for (age_ms, records) in [(9000, 1), (1000, 2)] {
+fn a_late_success_does_not_count_for_a_second_loss() {
+    let counts_after = |age_ms| {
         let mut kit = Kit::idle_dc();
-        let age = format!("st_age_ms='{age_ms}' st_target=");
-        for _ in 0..2 {
-            let old = messaging::cluster::ConfiguredNode { uuid: "9".into(), name: "n9".into() };
-            kit.core.nodes.with_cache(|peers| peers.set_configured(&[old]));
-            kit.event("stonith-ng", &notice("n9", 0).replace("st_target=", &age));
-            kit.advance(5);
-        }
-        assert_eq!(kit.count("cib_shm", &["uname=\"n9\"", "expected=\"down\""]), records);
+        kit.lose_node(3);
+        kit.advance(20);
+        kit.add_node(3);
+        kit.advance(5);
+        assert_eq!(kit.join_of(3), JoinPhase::Confirmed);
+        kit.lose_node(3);
+        (counts(&mut kit, "n3", age_ms), kit.count("attrd", &["#node-unfenced", "n3"]))
+    };
+    assert_eq!([9000, 1000].map(counts_after), [(false, 1), (true, 0)]);
+}
+
+/// [CTRL-67]
+#[test]
+fn a_late_success_does_not_count_for_a_remote_node_that_is_back() {
+    for (age_ms, is_late) in [(9000, true), (1000, false)] {
+        let mut kit = Kit::member();
+        let state =
+            "id='far' in_ccm='true' connection_host='n2' crm_sys_to='crmd' crm_sys_from='crmd'";
+        kit.receive(2, &message("remote_state", state, ""));
+        kit.advance(5);
+        assert_eq!(counts(&mut kit, "far", age_ms), !is_late);
     }
 }

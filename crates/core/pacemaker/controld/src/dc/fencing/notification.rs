@@ -10,12 +10,12 @@ use super::{Fencing, is_unfencing};
 use crate::dc::transition::Abort;
 use crate::executors::Executors;
 use crate::links::fencer::{CLIENT_NAME, FenceNotification};
-use crate::nodes::JoinPhase;
 use crate::runtime::{Exit, Runtime};
 
 impl Fencing<'_> {
     /// [CTRL-67] Whether a successful fencing concerns a node that has started again since the
-    /// operation began. If so, this also logs that and clears the node's fencing failures.
+    /// operation began. If so, this also logs that, clears the node's fencing failures, and has it
+    /// unfenced again.
     pub(crate) fn is_of_earlier_boot(
         &mut self,
         event: &FenceNotification,
@@ -25,16 +25,11 @@ impl Fencing<'_> {
             return false;
         }
         let now = self.rt.now().mono;
-        let is_since_request = |at: Mono| event.age.map(|age| at + age > now);
         let is_earlier = if self.nodes.is_local(&event.target) {
-            self.state.empty_at.is_some_and(|at| is_since_request(at).unwrap_or(!has_joined))
+            let is_since_request = |at: Mono| event.age.map_or(!has_joined, |age| at + age > now);
+            self.state.empty_at.is_some_and(is_since_request)
         } else {
-            // If that node had resources after all, its controller exits and it is fenced again.
-            let node = self.nodes.id_of(&event.target).filter(|node| self.nodes.is_active(*node));
-            node.map(|node| self.nodes.roster().get(node)).is_some_and(|record| {
-                record.controller_started_at.and_then(is_since_request) == Some(true)
-                    && (!self.fsm.is_dc() || record.join == JoinPhase::Confirmed)
-            })
+            self.has_returned(event)
         };
         if is_earlier {
             let FenceNotification { target, executioner, id, .. } = event;
@@ -43,30 +38,37 @@ impl Fencing<'_> {
             );
             self.rt.log(Level::Notice, text);
             self.state.clear_failures(target);
+            // A device may have revoked the node's access to storage after its unfencing.
+            if self.fsm.is_dc() {
+                let name = self.nodes.canonical_name(target);
+                let is_remote = self.nodes.is_remote(&name);
+                self.attrd.set_on(self.rt, &name, is_remote, "#node-unfenced", None);
+            }
         }
         is_earlier
     }
 
-    /// [CTRL-84] Whether another fencing of the target has succeeded since a successful operation
-    /// began. The target may have run services since, and the agent may have acted before that.
-    pub(crate) fn is_superseded(&mut self, event: &FenceNotification) -> bool {
-        if !event.result.is_ok() || event.action == "on" {
-            return false;
+    /// Whether another node may have run services since the operation of `event` began.
+    fn has_returned(&self, event: &FenceNotification) -> bool {
+        let now = self.rt.now().mono;
+        let is_since_request =
+            |at: Option<Mono>| at.zip(event.age).is_some_and(|(at, age)| at + age > now);
+        if self.nodes.is_remote(&event.target) {
+            return is_since_request(self.nodes.remote_connected_at(&event.target));
         }
-        let (now, target) = (self.rt.now().mono, event.target.to_ascii_lowercase());
-        let previous = self.state.fenced_at.get(&target).zip(event.age);
-        let is_superseded = previous.is_some_and(|(at, age)| *at + age > now);
-        if is_superseded {
-            let FenceNotification { target, executioner, id, .. } = event;
-            let text = format!(
-                "Node {target} was fenced by {executioner}, but an operation that ended earlier \
-                 has already counted | event={id}"
-            );
-            self.rt.log(Level::Notice, text);
-        } else {
-            self.state.fenced_at.insert(target, now);
+        let Some(node) = self.nodes.id_of(&event.target) else { return false };
+        let (record, is_dc) = (self.nodes.roster().get(node), self.fsm.is_dc());
+        if is_dc && is_since_request(record.admitted_start) {
+            return true;
         }
-        is_superseded
+        // A DC admits no node while it waits for its own request. Only it sees the joins, so any
+        // other controller may have been admitted. If it had resources, it exits and is fenced again.
+        let may_be_admitted = match (self.nodes.is_active(node), is_dc) {
+            (true, _) => !is_dc,
+            (false, true) => event.client != self.state.client_name,
+            (false, false) => !self.is_scheduled_by_dc(event),
+        };
+        may_be_admitted && is_since_request(record.controller_started_at)
     }
 
     /// Whether the current DC has requested a fencing, and is not its target.
