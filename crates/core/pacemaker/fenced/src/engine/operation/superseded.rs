@@ -19,13 +19,18 @@ impl Engine {
         let has_fenced = |it: &&Operation| it.state == State::Done && !it.is_unfencing();
         let Some(done) = self.operations.get(id).filter(has_fenced) else { return };
         let is_manual = done.delegate.as_deref() == Some(MANUAL_DELEGATE);
-        let is_superseded = |it: &Operation| {
-            !it.state.is_complete() && !it.is_unfencing() && it.has_target(done.target_name())
-        };
-        for id in self.operation_ids(is_superseded) {
+        let has_same_target =
+            |it: &Operation| !it.is_unfencing() && it.has_target(done.target_name());
+        for id in self.operation_ids(has_same_target) {
             let Some(operation) = self.operations.get_mut(&id) else { continue };
             operation.has_target_returned = true;
-            if is_manual && operation.is_coordinated_here && operation.progress.phase != Phase::On {
+            if is_manual && operation.state == State::Failed {
+                // Its agent can outlast the originator or a timeout.
+                self.cancel_commands(now, &id);
+            } else if is_manual
+                && operation.is_pending_here()
+                && operation.progress.phase != Phase::On
+            {
                 let reason = "An administrator has confirmed that the target is fenced";
                 self.fail(now, &id, ActionResult::failed(ExecStatus::Cancelled, reason));
             }
