@@ -1,5 +1,7 @@
 //! Writes an explanation for administrators: the answer, the details, and the next step.
 
+use std::collections::{BTreeSet, VecDeque};
+
 use pcmk_types::Task;
 use pcmk_types::score::readable_score;
 use sched_model::reasons::{Cause, Origin};
@@ -501,13 +503,21 @@ impl Plan {
         lines
     }
 
-    /// The unfencing without which a resource cannot start.
+    /// The nearest unfencing without which a resource cannot start or be promoted.
     fn awaited_unfencing(&self, rsc: RscIdx) -> Option<Cause> {
-        let inputs = self.actions[self.required(rsc, &Task::Start)?].before.iter();
-        let mut inputs = inputs.filter(|it| it.in_graph).map(|it| &self.actions[it.action]);
-        let node = inputs.find(|it| it.meta("stonith_action") == Some("on"))?.node?;
-        let text = format!("{} must be unfenced first", self[node].name);
-        Some(Cause::new("unfencing", text).with_node_origin(self, node))
+        let awaited =
+            self.required(rsc, &Task::Start).or_else(|| self.required(rsc, &Task::Promote));
+        let awaited = awaited.filter(|_| self.options.unfencing_enabled)?;
+        let (mut queue, mut seen) = (VecDeque::from([awaited]), BTreeSet::new());
+        while let Some(action) = queue.pop_front().map(|it| &self.actions[it]) {
+            if action.meta("stonith_action") == Some("on") {
+                let text = format!("{} must be unfenced first", self[action.node?].name);
+                return Some(Cause::new("unfencing", text).with_node_origin(self, action.node?));
+            }
+            let inputs = action.before.iter().filter(|it| it.in_graph);
+            queue.extend(inputs.map(|it| it.action).filter(|it| seen.insert(*it)));
+        }
+        None
     }
 
     fn final_score(&self, rsc: RscIdx, node: NodeIdx) -> i32 {
