@@ -174,7 +174,9 @@ impl Plan {
         let all = primitives(self).into_iter();
         exclusions.restarted.extend(all.filter(|rsc| self.spares_restarted_instance(*rsc)));
         let mut blocked = [self.diagnostics.unpaired.clone(), self.without_partner_role()].concat();
+        // A blocked instance also blocks the promotion of its peers.
         let affects_others = self.options.placement != PlacementStrategy::Default
+            || self.resources.iter().any(|it| it.is(RscFlags::PROMOTABLE))
             || !self.constraints.colocations.is_empty();
         if affects_others && !mutant::active("SCHED-39/weaken") {
             blocked.extend(self.blocked_by_orders());

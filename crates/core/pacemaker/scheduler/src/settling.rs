@@ -129,7 +129,7 @@ fn simulate_transitions(cluster: &Cluster, first: &Plan) -> (Vec<Layout>, usize)
 impl Plan {
     /// The placement after this plan's transition.
     pub(crate) fn outcome(&self) -> Layout {
-        self.layout(|rsc| self.nodes_afterwards(rsc), |rsc| self[rsc].next_role)
+        self.layout(|rsc| self.nodes_afterwards(rsc), |rsc| self.role_afterwards(rsc))
     }
 
     fn layout(
@@ -167,6 +167,18 @@ impl Plan {
         Vec::from_iter(started.into_iter().chain(staying).collect::<BTreeSet<_>>())
     }
 
+    /// A primitive's next role, unless its promotion is blocked.
+    fn role_afterwards(&self, rsc: RscIdx) -> Role {
+        let is_blocked = |idx| {
+            !self.actions[idx].flags.intersects(ActionFlags::RUNNABLE | ActionFlags::OPTIONAL)
+        };
+        let promotion = || self.latest_action(rsc, &Task::Promote, self[rsc].assigned_node());
+        match self[rsc].next_role {
+            Role::Promoted if promotion().is_some_and(is_blocked) => Role::Unpromoted,
+            role => role,
+        }
+    }
+
     /// A copy of `cluster` in which the resources are where this plan's transition leaves them.
     fn executed_on(&self, cluster: &Cluster) -> Cluster {
         self.placed_on(cluster, |rsc| self.nodes_afterwards(rsc))
@@ -185,7 +197,7 @@ impl Plan {
             let is_placed = self[rsc].assigned_node().is_some_and(|node| nodes == [node]);
             if is_placed || nodes.is_empty() {
                 let resource = &mut next[rsc];
-                resource.role = if is_placed { self[rsc].next_role } else { Role::Stopped };
+                resource.role = if is_placed { self.role_afterwards(rsc) } else { Role::Stopped };
                 resource.flags.remove(RscFlags::FAILED | RscFlags::START_PENDING);
                 (resource.partial_source, resource.partial_target) = (None, None);
             }

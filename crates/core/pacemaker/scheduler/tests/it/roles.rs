@@ -455,3 +455,19 @@ fn the_preferences_of_a_writer_do_not_move_the_reader() {
     assert!(does(&small, "reader_stop"));
     assert!(!does(&small.status(crate::planned::PLANNED), "reader_stop"));
 }
+
+/// [SCHED-39]
+#[test]
+fn an_instance_is_promoted_although_a_one_way_order_blocks_the_start_of_its_peer() {
+    let small = cluster(2)
+        .resource(&database(("notify", "false")))
+        .primitive("base", &[("target-role", "Stopped")], "")
+        .constraint("<rsc_order id='o' first='base' then='dbs' symmetrical='false'/>")
+        .attribute(0, "master-db", "10")
+        .ran(0, "db", "start", 0)
+        .status(crate::planned::PLANNED);
+    assert_sequence(&small, &["db_promote_0", "db_monitor_10000"]);
+    // Without the blocked instance, this resource moves to the empty node.
+    let small = small.primitive("other", &[], "").ran(0, "other", "start", 0);
+    assert!(does(&small, "other_stop") && does(&small, "db_promote"), "{:?}", small.actions());
+}
