@@ -28,7 +28,7 @@ pub(crate) struct Nodes {
     /// Known once the controller has joined the CPG group.
     local: Option<LocalNode>,
     roster: Roster,
-    /// When each remote node was last connected to a host, by name in lower case.
+    /// When each remote node last became a member, by name in lower case.
     connected_at: BTreeMap<String, Mono>,
     /// The sequence number of the current ring, or 0 before the first.
     membership_id: u64,
@@ -244,10 +244,8 @@ impl Nodes {
         state: MembershipState,
         host: Option<&str>,
     ) {
-        let previous = self.cache().remote_named(name);
-        let is_unchanged =
-            previous.is_some_and(|it| it.state == Some(state) && it.host.as_deref() == host);
-        if state == MembershipState::Member && !is_unchanged {
+        let previous = self.cache().remote_named(name).and_then(|it| it.state);
+        if state == MembershipState::Member && previous != Some(state) {
             self.connected_at.insert(name.to_ascii_lowercase(), now.mono);
         }
         self.with_cache(|peers| {

@@ -273,13 +273,17 @@ impl Controller {
             FencerEvent::Timeout { call, timeout } => {
                 self.fencing.set_timeout(&self.rt, call, timeout);
             }
-            FencerEvent::Reply { call, result, output } if self.watchdog.is_waiting_for(call) => {
+            FencerEvent::Reply { call, result, output, .. }
+                if self.watchdog.is_waiting_for(call) =>
+            {
                 let list = result.is_ok().then(|| output.as_deref().unwrap_or_default());
                 self.watchdog.on_reply(&mut self.rt, &self.options, self.nodes.local_name(), list);
                 self.shut_down_if_watchdog_is_unsafe();
                 self.remote().check_watchdogs();
             }
-            FencerEvent::Reply { call, result, .. } => self.fencing().on_result(call, &result),
+            FencerEvent::Reply { call, result, age, .. } => {
+                self.fencing().on_reply(call, &result, age)
+            }
             FencerEvent::Disconnect(node) => self.remote().disconnect_for_watchdog(&node),
             FencerEvent::Notification(notification) => {
                 fencing::send_alert(&self.rt, &mut self.executors, &notification);

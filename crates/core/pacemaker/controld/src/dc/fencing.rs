@@ -273,9 +273,24 @@ impl Fencing<'_> {
         }
     }
 
-    /// [CTRL-25] Handles the fencer's reply to a request. Only a success confirms the action, and
-    /// only in the graph that requested it.
-    pub(crate) fn on_result(&mut self, call: i32, result: &FenceResult) {
+    /// [CTRL-67] Handles the fencer's reply to a request. The fencer does not see a remote node
+    /// return, so it may have merged the request with an operation for an earlier boot.
+    pub(crate) fn on_reply(&mut self, call: i32, result: &FenceResult, age: Option<Duration>) {
+        let fence = self.state.pending.get(&call).filter(|it| {
+            result.is_ok()
+                && self.transition.is_current(it.action)
+                && !self.transition.action(it.action.index()).is_some_and(is_unfencing)
+        });
+        if self.is_within(fence.and_then(|it| self.nodes.remote_connected_at(&it.target)), age) {
+            let reason = "The node has been connected since the operation began";
+            return self.on_result(call, &FenceResult::failure(ExecStatus::Error, reason));
+        }
+        self.on_result(call, result);
+    }
+
+    /// [CTRL-25] Handles the result of a request. Only a success confirms the action, and only in
+    /// the graph that requested it.
+    fn on_result(&mut self, call: i32, result: &FenceResult) {
         let Some(fence) = self.state.pending.remove(&call) else { return };
         let (index, target) = (fence.action.index(), fence.target.as_str());
         let is_current =

@@ -38,6 +38,8 @@ pub(crate) enum FencerEvent {
         timeout: Duration,
     },
     Reply {
+        /// How long ago the operation began, or the one that it was merged with.
+        age: Option<Duration>,
         call: i32,
         result: FenceResult,
         output: Option<String>,
@@ -182,7 +184,9 @@ impl FencerLink {
             EventKind::Reply => {
                 let (result, output) =
                     (incoming.result(), incoming.agent_output().map(str::to_owned));
-                Some(FencerEvent::Reply { call: incoming.call_id()?, result, output })
+                let age =
+                    incoming.fence_event().and_then(|it| it.age_ms).map(Duration::from_millis);
+                Some(FencerEvent::Reply { call: incoming.call_id()?, result, output, age })
             }
             EventKind::Notification(_) => None,
         }

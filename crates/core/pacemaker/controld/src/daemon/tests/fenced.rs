@@ -366,3 +366,22 @@ fn a_late_success_does_not_count_for_a_remote_node_that_is_back() {
         assert_eq!(counts(&mut kit, "far", age_ms), !is_late);
     }
 }
+
+/// [CTRL-67]
+#[test]
+fn a_merged_result_for_a_remote_nodes_earlier_boot_starts_nothing() {
+    for (age_ms, starts) in [(9000, 0), (1000, 1)] {
+        let mut kit = Kit::idle_dc();
+        let member = messaging::cluster::MembershipState::Member;
+        kit.core.nodes.set_remote(kit.core.rt.now(), "far", member, Some("n2"));
+        kit.advance(5);
+        let graph =
+            fence("").replace("\"n3\"", "\"far\"") + &action(2, "start", "id=\"web\"", 2, "1");
+        kit.plan(&plan(50, &graph));
+        let data = format!(
+            "><st_calldata><st_notify_fence st_age_ms='{age_ms}'/></st_calldata></stonith-reply>"
+        );
+        kit.event("stonith-ng", &fenced(last_call(&kit), 0).replace("/>", &data));
+        assert_eq!(kit.count("peer", &START), starts, "{age_ms}");
+    }
+}

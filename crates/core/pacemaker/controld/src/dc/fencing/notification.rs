@@ -1,5 +1,7 @@
 //! What every controller does when the fencer reports a completed operation.
 
+use std::time::Duration;
+
 use messaging::cluster::MembershipState;
 use pcmk_proto::fencer::MANUAL_DELEGATE;
 use pcmk_types::ExecStatus;
@@ -48,11 +50,14 @@ impl Fencing<'_> {
         is_earlier
     }
 
+    /// Whether something happened after the beginning of an operation of this age.
+    pub(super) fn is_within(&self, at: Option<Mono>, age: Option<Duration>) -> bool {
+        at.zip(age).is_some_and(|(at, age)| at + age > self.rt.now().mono)
+    }
+
     /// Whether another node may have run services since the operation of `event` began.
     fn has_returned(&self, event: &FenceNotification) -> bool {
-        let now = self.rt.now().mono;
-        let is_since_request =
-            |at: Option<Mono>| at.zip(event.age).is_some_and(|(at, age)| at + age > now);
+        let is_since_request = |at| self.is_within(at, event.age);
         if self.nodes.is_remote(&event.target) {
             return is_since_request(self.nodes.remote_connected_at(&event.target));
         }
