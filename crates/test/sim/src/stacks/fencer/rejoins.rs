@@ -5,6 +5,7 @@ use std::time::Duration;
 use pcmk_proto::fencer::options;
 
 use super::cluster::{DETECTION_TIME, FencerCluster};
+use super::level;
 use super::talks::{power, succeeded};
 
 /// [FENCE-33]
@@ -60,4 +61,20 @@ fn a_slow_device_does_not_fence_a_node_after_a_manual_confirmation() {
         sim.run(Duration::from_secs(60));
         assert_eq!(sim.power_log, Vec::<String>::new(), "{delay}");
     }
+}
+
+/// [FENCE-37]
+#[test]
+fn a_manual_confirmation_leaves_no_power_feed_off() {
+    let mut sim = FencerCluster::new(3, 1, &[power("a", &[]), power("b", &[])]);
+    sim.configure(|_, configured| configured.levels = vec![level("n3", 1, &["a", "b"])]);
+    sim.agent_time = Duration::from_secs(10);
+    let call = sim.fence("n1", "n3", "reboot");
+    while sim.power_log.len() < 2 && sim.reply(&call).is_none() {
+        sim.run(Duration::from_secs(1));
+    }
+    let confirm = "<f st_target='n3' st_device_action='off'/>";
+    sim.request("n2", "st_fence", options::MANUAL_ACK, confirm);
+    assert!(succeeded(&mut sim, &call));
+    assert_eq!(sim.power_log, ["a off n3", "b off n3", "a on n3", "b on n3"]);
 }

@@ -177,9 +177,6 @@ impl Engine {
     ) {
         self.cancel_timers(id);
         self.note_unfencing(id);
-        if result.status == Some(ExecStatus::Cancelled) {
-            self.cancel_commands(now, id);
-        }
         let delegate =
             message.find_with_attr("st_delegate").and_then(|node| node.attr("st_delegate"));
         let local_name = self.settings.node_name.clone();
@@ -215,7 +212,7 @@ impl Engine {
         for duplicate in duplicates.unwrap_or_default() {
             self.complete_duplicate(now, id, &duplicate);
         }
-        self.supersede_pending(now, id);
+        self.settle_superseded(now, id);
     }
 
     /// Gives a merged operation the result of the operation that it was merged with.

@@ -251,6 +251,14 @@ fn a_manual_confirmation_cancels_a_pending_fencing_and_kills_its_agent() {
 
 /// [FENCE-37]
 #[test]
+fn a_cancelled_operation_precedes_the_confirmation_in_the_history() {
+    let (bench, id) = hanging_fencing("n3", "a human");
+    let operations = &bench.engine.operations;
+    assert!(operations[&id].completed_at < operations["other"].completed_at);
+}
+
+/// [FENCE-37]
+#[test]
 fn a_request_is_not_merged_with_an_operation_that_another_has_overtaken() {
     let is_merged = |target| {
         let (mut bench, _) = hanging_fencing(target, "n2");
