@@ -282,7 +282,7 @@ impl Controller {
                 self.remote().check_watchdogs();
             }
             FencerEvent::Reply { call, result, age, .. } => {
-                self.fencing().on_reply(call, &result, age)
+                self.fencing().on_reply(call, &result, age);
             }
             FencerEvent::Disconnect(node) => self.remote().disconnect_for_watchdog(&node),
             FencerEvent::Notification(notification) => {
