@@ -2,7 +2,8 @@
 //!
 //! With capacities, optional colocations or dependents without influence, a resource's best node
 //! can depend on where it and others are active. One transition's result is then moved again by the
-//! next, sometimes forever.
+//! next, sometimes forever. So is a switchover that a resource's stickiness has caused, if it stops
+//! that resource.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -50,9 +51,14 @@ pub(crate) fn plan(cluster: &Cluster, log_options: ScoreLogOptions) -> Plan {
     let may_change = first.options.placement != PlacementStrategy::Default
         || first.constraints.colocations.iter().any(|it| is_optional(it.score) || !it.influence);
     let current = first.layout(|rsc| first[rsc].running_on.clone(), |rsc| cluster[rsc].role);
-    if !may_change || has_same_nodes(&first.outcome(), &current) {
+    let is_switchover = first.has_switchover();
+    if !is_switchover && (!may_change || has_same_nodes(&first.outcome(), &current)) {
         return first;
     }
+    let is_same = |one: &Layout, other: &Layout| match is_switchover {
+        true => one == other,
+        false => has_same_nodes(one, other),
+    };
     let (layouts, cycle_start) = simulate_transitions(cluster, &first);
     let changes = |layout: &&Layout| layout.iter().filter(|(id, it)| current[*id] != **it).count();
     let Some(direct) = layouts[cycle_start..].iter().min_by_key(changes) else { return first };
@@ -61,7 +67,7 @@ pub(crate) fn plan(cluster: &Cluster, log_options: ScoreLogOptions) -> Plan {
     let Some(target) = std::iter::once(direct)
         .chain(alternatives)
         .min_by_key(changes)
-        .filter(|it| !has_same_nodes(it, &layouts[0]))
+        .filter(|it| !is_same(it, &layouts[0]))
     else {
         return first;
     };
@@ -88,7 +94,7 @@ fn runs_as_much(one: &Layout, other: &Layout) -> bool {
 }
 
 /// The layouts in which the cluster ends if the transition to `target` is aborted after its stops.
-/// The result is empty unless a healthy resource moves away from an available node.
+/// The result is empty unless a healthy resource or promotion moves away from an available node.
 fn layouts_after_abort(cluster: &Cluster, first: &Plan, target: &Layout) -> Vec<Layout> {
     let next_nodes = |rsc: RscIdx| &target[layout_id(first, rsc)].nodes;
     let moves = |rsc: RscIdx| {
@@ -97,13 +103,22 @@ fn layouts_after_abort(cluster: &Cluster, first: &Plan, target: &Layout) -> Vec<
             && !next_nodes(rsc).is_empty()
             && first[rsc].running_on.iter().any(leaves)
     };
-    if !primitives(first).into_iter().any(moves) {
+    if !primitives(first).into_iter().any(moves) && !first.has_switchover() {
         return Vec::new();
     }
-    let stopped = first.placed_on(cluster, |rsc| {
-        first[rsc].running_on.iter().copied().filter(|it| next_nodes(rsc).contains(it)).collect()
-    });
+    let staying = |rsc: RscIdx| {
+        let restarts = |node: NodeIdx| {
+            [Task::Stop, Task::Start].iter().all(|task| first.executes(rsc, task, node))
+        };
+        let nodes = first[rsc].running_on.iter().copied();
+        nodes.filter(|node| next_nodes(rsc).contains(node) && !restarts(*node)).collect()
+    };
+    let stopped = first.placed_on(cluster, staying, |rsc| cluster[rsc].role);
     let resumed = revision::plan(&stopped, ScoreLogOptions::default(), &Layout::new());
+    if first.has_switchover() {
+        // The later transitions would only begin the switchover again.
+        return vec![resumed.outcome()];
+    }
     let (mut layouts, cycle_start) = simulate_transitions(&stopped, &resumed);
     layouts.split_off(cycle_start)
 }
@@ -153,14 +168,26 @@ impl Plan {
         layout
     }
 
+    fn executes(&self, rsc: RscIdx, task: &Task, node: NodeIdx) -> bool {
+        self.latest_action(rsc, task, Some(node)).is_some_and(|idx| {
+            let action = &self.actions[idx];
+            action.is(ActionFlags::RUNNABLE) && !action.is(ActionFlags::OPTIONAL)
+        })
+    }
+
+    /// Whether a healthy instance loses the promoted role, although it keeps running on its node.
+    fn has_switchover(&self) -> bool {
+        primitives(self).into_iter().any(|rsc| {
+            let resource = &self[rsc];
+            (resource.role, resource.next_role) == (Role::Promoted, Role::Unpromoted)
+                && !resource.is(RscFlags::FAILED)
+                && resource.assigned_node().is_some_and(|node| resource.running_on == [node])
+        })
+    }
+
     /// Where a primitive is active once the graph has been executed.
     pub(crate) fn nodes_afterwards(&self, rsc: RscIdx) -> Vec<NodeIdx> {
-        let is_executed = |task, node| {
-            self.latest_action(rsc, &task, Some(node)).is_some_and(|idx| {
-                let action = &self.actions[idx];
-                action.is(ActionFlags::RUNNABLE) && !action.is(ActionFlags::OPTIONAL)
-            })
-        };
+        let is_executed = |task, node| self.executes(rsc, &task, node);
         let started = self[rsc].assigned_node().filter(|node| is_executed(Task::Start, *node));
         let staying =
             self[rsc].running_on.iter().copied().filter(|it| !is_executed(Task::Stop, *it));
@@ -181,12 +208,17 @@ impl Plan {
 
     /// A copy of `cluster` in which the resources are where this plan's transition leaves them.
     fn executed_on(&self, cluster: &Cluster) -> Cluster {
-        self.placed_on(cluster, |rsc| self.nodes_afterwards(rsc))
+        self.placed_on(cluster, |rsc| self.nodes_afterwards(rsc), |rsc| self.role_afterwards(rsc))
     }
 
     /// A copy of `cluster` in which each primitive is active on these nodes. One that is on its
-    /// assigned node has its next role.
-    fn placed_on(&self, cluster: &Cluster, nodes_of: impl Fn(RscIdx) -> Vec<NodeIdx>) -> Cluster {
+    /// assigned node has this role.
+    fn placed_on(
+        &self,
+        cluster: &Cluster,
+        nodes_of: impl Fn(RscIdx) -> Vec<NodeIdx>,
+        role_of: impl Fn(RscIdx) -> Role,
+    ) -> Cluster {
         let mut next = cluster.clone();
         next.reasons = None;
         next.resources.iter_mut().for_each(|rsc| rsc.running_on.clear());
@@ -197,7 +229,7 @@ impl Plan {
             let is_placed = self[rsc].assigned_node().is_some_and(|node| nodes == [node]);
             if is_placed || nodes.is_empty() {
                 let resource = &mut next[rsc];
-                resource.role = if is_placed { self.role_afterwards(rsc) } else { Role::Stopped };
+                resource.role = if is_placed { role_of(rsc) } else { Role::Stopped };
                 resource.flags.remove(RscFlags::FAILED | RscFlags::START_PENDING);
                 (resource.partial_source, resource.partial_target) = (None, None);
             }

@@ -1,6 +1,6 @@
 //! Placements that the next transition would change again.
 
-use crate::cluster::primitive;
+use crate::cluster::{TestCluster, primitive};
 use crate::planned::{PLANNED, changes, collective, cpu, location, without_probes};
 use crate::summaries::text;
 
@@ -129,4 +129,33 @@ fn a_promotion_that_would_return_is_kept() {
             assert!(lines[0].contains(reason), "{lines:?}");
         }
     }
+}
+
+#[test]
+fn a_promotion_does_not_follow_a_sticky_resource_that_the_switchover_would_stop() {
+    let small = |order, other_score| {
+        without_probes(2)
+            .resource(&collective(
+                "clone",
+                "dbs",
+                &[("promotable", "true")],
+                &primitive("db", &[], ""),
+            ))
+            .primitive("app", &[("resource-stickiness", "1000")], "")
+            .constraint("<rsc_colocation id='c' rsc='app' with-rsc='dbs' score='INFINITY'/>")
+            .constraint(&location("app", "two", "1"))
+            .constraint(order)
+            .attribute(0, "master-db", "10")
+            .attribute(1, "master-db", other_score)
+            .ran(0, "db", "promote", 0)
+            .ran(1, "db", "start", 0)
+            .ran(1, "app", "start", 0)
+            .status(PLANNED)
+    };
+    let order =
+        "<rsc_order id='o' first='dbs' first-action='promote' then='app' then-action='start'/>";
+    let switches = |small: TestCluster| small.actions().contains(&"db_promote_0 two".to_owned());
+    assert_eq!(changes(&small(order, "5")), [""; 0]);
+    assert!(switches(small(order, "50")), "the agent prefers the other node");
+    assert!(switches(small("", "5")), "without the order, the stickiness lasts");
 }
