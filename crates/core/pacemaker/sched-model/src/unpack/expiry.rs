@@ -29,7 +29,7 @@ impl Cluster {
             let timeout = self[rsc].failure_timeout;
             expired = self.now >= last_run.saturating_add(timeout)
                 && !self.ignores_failure_timeout(op)
-                && !self.awaits_recovery(op);
+                && !self.is_still_failing(op);
             let failures = self.fail_count(node, rsc, effective, Some(entry));
             unexpired = failures.count;
             let until = failures.last.saturating_add(self[rsc].failure_timeout + 1);
@@ -67,21 +67,20 @@ impl Cluster {
         expired && !(op.interval_ms == 0 && op.task == Task::Monitor && is_conclusive)
     }
 
-    /// [SCHED-53] Whether the resource's history on the node has a failed recurring operation that
-    /// has not been recovered yet. No entry of that history may expire then, because any expiry
-    /// clears the failure. The operation would fail again, and the recovery would never complete.
-    fn awaits_recovery(&mut self, op: &RecordedOp) -> bool {
+    /// [SCHED-53] Whether the resource's history on the node has a recurring operation that still
+    /// fails. No entry of that history may expire then, because any expiry clears the failure. The
+    /// operation would be repeated endlessly, and a recovery would never complete.
+    fn is_still_failing(&self, op: &RecordedOp) -> bool {
         let RecordedOp { rsc, node, .. } = *op;
         let resource = &self[rsc];
-        if !self.verdict.is_planned || !resource.is(RscFlags::MANAGED) || self[node].maintenance {
+        if !self.verdict.is_planned || resource.is(RscFlags::MAINTENANCE) || self[node].maintenance
+        {
             return false;
         }
         let name = resource.history_name.as_deref().unwrap_or(&resource.id);
-        let failure = (self.histories.for_resource(&self[node].name, name))
+        (self.histories.for_resource(&self[node].name, name))
             .flat_map(RscHistory::entries)
-            .find(|entry| self.histories[*entry].is_still_failing());
-        let failure = failure.and_then(|entry| self.read_recorded_op(rsc, node, entry));
-        failure.is_some_and(|failure| self.failure_handling(&failure).0 != OnFail::Ignore)
+            .any(|entry| self.histories[entry].is_still_failing())
     }
 
     /// Whether `failure-timeout` does not apply to an entry yet. With `reconnect_interval`, a

@@ -28,11 +28,15 @@ fn a_failed_monitor_expires_only_after_its_recovery() {
     assert!(!is_failed(failed_monitor(&[], "")));
     assert!(is_failed(failed_monitor(&[], "").status(PLANNED)));
     assert!(!is_failed(failed_monitor(&[], success).status(PLANNED)));
-    let counted = failed_monitor(&[], "").attribute(0, "fail-count-db#monitor_9000", "1");
-    let counted = counted.attribute(0, "last-failure-db#monitor_9000", "1699999010");
-    let stopped = counted.status(PLANNED).actions();
-    assert!(!stopped.iter().any(|it| it.contains("clear_failcount")), "{stopped:?}");
-    assert!(stopped.contains(&"db_stop_0 one".to_owned()), "{stopped:?}");
+    for managed in ["true", "false"] {
+        let actions = failed_monitor(&[("is-managed", managed)], "")
+            .attribute(0, "fail-count-db#monitor_9000", "1")
+            .attribute(0, "last-failure-db#monitor_9000", "1699999010")
+            .status(PLANNED)
+            .actions();
+        assert!(!actions.iter().any(|it| it.contains("clear_failcount")), "{actions:?}");
+        assert_eq!(actions.contains(&"db_stop_0 one".to_owned()), managed == "true");
+    }
     let kept = failed_monitor(&[("maintenance", "true")], "").status(PLANNED).plan();
     assert!(kept.failed_ops.is_empty());
 }
