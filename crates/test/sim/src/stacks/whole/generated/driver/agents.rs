@@ -28,6 +28,8 @@ pub(super) struct Agents {
     pub armed: BTreeMap<(String, Verb), Option<i32>>,
     /// The node whose replicas are ahead of the others.
     pub preferred: Option<Node>,
+    /// The promotion score that each agent has written last, by node and attribute.
+    scores: BTreeMap<(Node, String), Option<&'static str>>,
     /// The primitive and the node of the latest action.
     pub acting: Option<(String, Node)>,
 }
@@ -291,6 +293,10 @@ impl Driver {
             self.truth.episode.affected.insert(call.rsc.clone());
             self.prediction.iter_mut().for_each(|it| it.has_score_change = true);
             self.set_attribute(node, &name, score);
+            // With a transition-delay, the DC is idle for a while before it acts on a new score.
+            if self.agents.scores.insert((node, name), score) != Some(score) {
+                self.wait.progress_at = self.truth.now;
+            }
         }
     }
 
