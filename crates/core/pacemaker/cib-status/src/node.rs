@@ -5,6 +5,11 @@ use pcmk_types::boolean::is_true;
 
 use crate::History;
 
+/// The transient attribute with the time at which a node was unfenced.
+pub const UNFENCED: &str = "#node-unfenced";
+/// [CTRL-84] The transient attribute of a node that the DC has failed to unfence.
+pub const UNFENCING_FAILED: &str = "#unfencing-failed";
+
 /// The state of a cluster node or a remote node.
 #[derive(Clone, Copy, Debug)]
 pub struct NodeState<'a>(pub NodeRef<'a>);

@@ -20,6 +20,14 @@ pub(crate) fn stickiness(cluster: &Cluster, rsc: RscIdx, stickiness: i32) -> Cau
         .with_resource_origin(cluster, rsc)
 }
 
+/// [SCHED-96] The cause of a ban from a node that could not be unfenced.
+pub(crate) fn failed_unfencing(cluster: &Cluster, node: NodeIdx) -> Cause {
+    let name = &cluster[node].name;
+    Cause::new("unfencing", format!("{name} must be unfenced first"))
+        .with_node_origin(cluster, node)
+        .with_remedy(format!("Repair the fence device, and run `stonith_admin --unfence {name}`."))
+}
+
 /// The cause of a ban because of the fail count on a node.
 pub(crate) fn failures(cluster: &Cluster, rsc: RscIdx, node: NodeIdx) -> Cause {
     let threshold = cluster[rsc].migration_threshold;

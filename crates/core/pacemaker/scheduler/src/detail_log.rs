@@ -9,6 +9,7 @@ use pcmk_types::score::{INFINITY, readable_score};
 use sched_model::{Cluster, NodeIdx, RscFlags, RscIdx};
 
 use crate::changes::ResourceChange;
+use crate::common::unfencing::is_unfenced;
 use crate::constraints::Colocation;
 
 /// Logs a fail count, and how far it is from the migration threshold.
@@ -166,7 +167,7 @@ pub(crate) fn log_if_violated(
 
 /// Logs the stop of a resource that requires unfencing, if its node has not been unfenced.
 pub(crate) fn log_if_not_unfenced(cluster: &Cluster, rsc: RscIdx, node: NodeIdx) {
-    if cluster.own_attr(node, "#node-unfenced").is_none_or(|unfenced| unfenced == "0") {
+    if !is_unfenced(cluster, node) {
         cluster.reports.daemon_error("stop_resource", || {
             format!("Stopping {} until {} can be unfenced", cluster[rsc].id, cluster[node].name)
         });

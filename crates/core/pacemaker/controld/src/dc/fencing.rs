@@ -6,6 +6,7 @@ mod ticket_fallback;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use cib_status::{UNFENCED, UNFENCING_FAILED};
 use messaging::cluster::MembershipState;
 use pcmk_types::score::INFINITY;
 use pcmk_types::{ExecStatus, Task};
@@ -344,6 +345,9 @@ impl Fencing<'_> {
         result: &FenceResult,
     ) {
         let count = self.state.count_failure(target);
+        if is_unfencing {
+            self.record_failed_unfencing(target);
+        }
         // [CTRL-37] Promotions may have been held back for the first attempt to unfence.
         let gives_up =
             result.status() == ExecStatus::NoFenceDevice && !(is_unfencing && count == 1);
@@ -425,11 +429,21 @@ impl Fencing<'_> {
     fn record_unfenced(&mut self, target: &str, action: &Action) {
         let time = self.rt.epoch_s().to_string();
         for (name, value) in [
-            ("#node-unfenced", Some(time.as_str())),
+            (UNFENCED, Some(time.as_str())),
+            (UNFENCING_FAILED, None),
             ("#digests-all", action.meta("digests-all")),
             ("#digests-secure", action.meta("digests-secure")),
         ] {
             self.attrd.set_on(self.rt, target, self.nodes.is_remote(target), name, value);
+        }
+    }
+
+    /// [CTRL-84] Lets the scheduler do without a node's probes, if that node was idle before its
+    /// controller started and keeps claims. Its history then shows all that may be active there.
+    fn record_failed_unfencing(&mut self, target: &str) {
+        let record = self.nodes.id_of(target).map(|node| self.nodes.roster().get(node));
+        if record.is_some_and(|it| it.was_idle && it.reconciles) {
+            self.attrd.set_on(self.rt, target, false, UNFENCING_FAILED, Some("true"));
         }
     }
 

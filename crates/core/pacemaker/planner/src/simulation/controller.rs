@@ -90,7 +90,7 @@ impl SimulatedCib {
         let state = self.node_state(&node.name, Some(&node.uuid))?;
         match (&header.operation, &action.resource) {
             (Task::Stonith, _) if action.meta("stonith_action") == Some("on") => {
-                self.replace_transient(state, "#node-unfenced", &now_s.to_string())?;
+                self.replace_transient(state, cib_status::UNFENCED, &now_s.to_string())?;
                 for name in ["digests-all", "digests-secure"] {
                     let digests = action.meta(name);
                     self.replace_transient(state, &format!("#{name}"), digests.unwrap_or(""))?;

@@ -159,7 +159,8 @@ impl Cluster {
             }
             let locations = self.locations(child, LocationKind::CurrentOrPending);
             if let Some(first) = locations.first() {
-                if *first == node {
+                // [MIGRATE-8] An interrupted migration lists its target first.
+                if *first == node || self.verdict.is_planned && locations.contains(&node) {
                     found = self.find_in_instance(child, name);
                     if found.is_some_and(|rsc| !self[rsc].running_on.is_empty()) {
                         (found, skip_inactive) = (None, true);

@@ -13,9 +13,10 @@ pub(crate) mod probes;
 pub(crate) mod recurring;
 pub(crate) mod remote;
 
-use sched_model::{ActionIdx, Cluster, NodeIdx, OrderingFlags, ResourceKind, RscFlags, RscIdx};
+use sched_model::{ActionIdx, Cluster, NodeIdx, OrderingFlags, ResourceKind, RscIdx};
 
 use self::fallback_ops::FallbackOps;
+use crate::common::unfencing::{follows_unfencing, is_unfenced};
 use crate::constraints::{AddOrderings, Endpoint, Orderings};
 use crate::notifications::Notifications;
 
@@ -78,13 +79,12 @@ fn order_after_unfencing(
     action: ActionIdx,
     relation: OrderingFlags,
 ) {
-    let device = cluster[rsc].is(RscFlags::FENCE_DEVICE) && cluster.options.unfencing_enabled;
-    if !device && !cluster[rsc].is(RscFlags::NEEDS_UNFENCING) {
+    if !follows_unfencing(cluster, rsc) {
         return;
     }
     let unfence = cluster.fence_op(node, Some("on"), true, None, false);
     cluster.actions.order(unfence, action, relation);
-    if cluster.own_attr(node, "#node-unfenced").is_none_or(|unfenced| unfenced == "0") {
+    if !is_unfenced(cluster, node) {
         let reason = format!("required by {} {}", cluster[rsc].id, cluster.actions[action].task);
         cluster.trigger_unfencing(None, Some(node), &reason, None);
     }

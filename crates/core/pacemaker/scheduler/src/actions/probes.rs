@@ -13,7 +13,10 @@ use sched_model::{
 use super::order_after_unfencing;
 use super::remote::is_failed_remote;
 use crate::common::remote::{is_hold_stuck, is_out_of_reach};
-use crate::common::resources::{max_per_node, replicas, sort_instances_by_number};
+use crate::common::resources::{
+    is_known_in_clone, max_per_node, replicas, sort_instances_by_number,
+};
+use crate::common::unfencing::is_locked_out;
 use crate::constraints::{AddOrderings, Endpoint, Orderings};
 
 /// Creates the probes, and returns those among them that verify claims.
@@ -145,10 +148,10 @@ impl ProbeScheduler<'_> {
         }
         let resource = &self.cluster[rsc];
         let inside = resource.container.is_some() && !resource.is_remote_connection;
-        if inside || resource.is(RscFlags::REMOVED) || resource.known_on.contains(node) {
+        if inside || resource.is(RscFlags::REMOVED) || self.is_known_on(rsc, node) {
             return false;
         }
-        if self.cluster.is_claimed_on(rsc, node) {
+        if self.cluster.is_claimed_on(rsc, node) || is_locked_out(self.cluster, rsc, node) {
             return false;
         }
         if self.probe_would_block_guest_fencing(rsc, node) {
@@ -170,6 +173,17 @@ impl ProbeScheduler<'_> {
         order_after_unfencing(self.cluster, rsc, node, probe, OrderingFlags::ORDERED);
         self.order_probe(rsc, probe);
         true
+    }
+
+    /// Whether a node's history shows the state of a primitive. [MIGRATE-8] For a member of an
+    /// anonymous instance, that history may have gone to another instance.
+    fn is_known_on(&self, rsc: RscIdx, node: NodeIdx) -> bool {
+        let (resource, top) = (&self.cluster[rsc], self.cluster.uber_parent(rsc));
+        let is_shared = self.cluster.verdict.is_planned
+            && resource.parent != Some(top)
+            && self.cluster.is_anonymous_clone(top);
+        resource.known_on.contains(node)
+            || is_shared && is_known_in_clone(self.cluster, top, &resource.def.id, node)
     }
 
     /// Orders a probe before the start and reload of its resource, or of the resource's clone.

@@ -16,7 +16,7 @@ use super::Assigner;
 use super::colocation::same_attr_value;
 use crate::causes;
 use crate::common::nodes::parse_score_or_zero;
-use crate::common::resources::{compatible_instance, node_in_role};
+use crate::common::resources::{compatible_instance, is_known_in_clone, node_in_role};
 use crate::constraints::tickets::ticket_cause;
 use crate::constraints::{Colocation, ColocationIdx};
 
@@ -42,13 +42,6 @@ impl Assigner<'_> {
         resource.children.iter().find_map(|child| self.active_inside(*child, name, node))
     }
 
-    fn anonymous_known_on(&self, clone: RscIdx, name: &str, node: NodeIdx) -> bool {
-        self.cluster[clone].children.iter().any(|child| {
-            let inside = self.cluster.find_in_instance(*child, name);
-            inside.is_some_and(|rsc| self.cluster[rsc].known_on.contains(node))
-        })
-    }
-
     /// Whether a node's promotion score counts for this instance: it must be allowed there, and be
     /// active or probed there, unless it has not been probed anywhere yet.
     fn promotion_applies(&self, rsc: RscIdx, node: NodeIdx) -> bool {
@@ -59,7 +52,7 @@ impl Assigner<'_> {
             let clone = self.cluster.uber_parent(rsc);
             let active = self.active_anonymous(clone, name, node);
             if active == Some(rsc)
-                || (active.is_none() && self.anonymous_known_on(clone, name, node))
+                || (active.is_none() && is_known_in_clone(self.cluster, clone, name, node))
             {
                 return allowed();
             }

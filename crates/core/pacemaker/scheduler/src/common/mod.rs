@@ -4,3 +4,4 @@ pub(crate) mod graph_filter;
 pub(crate) mod nodes;
 pub(crate) mod remote;
 pub(crate) mod resources;
+pub(crate) mod unfencing;

@@ -180,3 +180,16 @@ pub(crate) fn node_in_role(
     }
     cluster.location(instance, if current { LocationKind::Current } else { LocationKind::Assigned })
 }
+
+/// Whether the state of the primitive `name` on a node is known for any instance of a clone.
+pub(crate) fn is_known_in_clone(
+    cluster: &Cluster,
+    clone: RscIdx,
+    name: &str,
+    node: NodeIdx,
+) -> bool {
+    cluster[clone].children.iter().any(|child| {
+        let inside = cluster.find_in_instance(*child, name);
+        inside.is_some_and(|rsc| cluster[rsc].known_on.contains(node))
+    })
+}

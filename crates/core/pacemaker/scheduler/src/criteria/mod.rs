@@ -1,5 +1,5 @@
 //! Scores the allowed nodes of each resource by the criteria that do not depend on assignments:
-//! shutdown locks, locations, stickiness, fail counts and exclusive discovery.
+//! shutdown locks, locations, stickiness, fail counts, exclusive discovery and failed unfencings.
 
 pub(crate) mod location;
 mod shutdown_lock;
@@ -14,6 +14,8 @@ use self::shutdown_lock::lock_for_shutdown;
 use crate::causes;
 use crate::causes::exclusive_cause;
 use crate::common::remote::has_fatal_start_failure;
+use crate::common::resources::primitives;
+use crate::common::unfencing::is_locked_out;
 use crate::constraints::Locations;
 use crate::detail_log::log_fail_count;
 
@@ -51,6 +53,23 @@ impl NodeCriteria<'_> {
                 }
                 self.apply_exclusive_discovery(rsc, node);
             }
+            if self.cluster.options.unfencing_enabled {
+                self.ban_after_failed_unfencing(node);
+            }
+        }
+    }
+
+    /// [SCHED-96] Bans the resources that need a node's failed unfencing, and repeats that unfencing.
+    fn ban_after_failed_unfencing(&mut self, node: NodeIdx) {
+        let mut banned = primitives(self.cluster);
+        banned.retain(|rsc| is_locked_out(self.cluster, *rsc, node));
+        if banned.is_empty() {
+            return;
+        }
+        self.cluster.trigger_unfencing(None, Some(node), "the last attempt has failed", None);
+        self.cluster.set_cause(|cluster| causes::failed_unfencing(cluster, node));
+        for rsc in banned {
+            self.cluster.add_score(rsc, node, -INFINITY);
         }
     }
 

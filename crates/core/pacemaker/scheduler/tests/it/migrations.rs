@@ -2,7 +2,7 @@
 
 use crate::cluster::{TestCluster, entry, primitive};
 use crate::orders::{assert_sequence, is_sequence};
-use crate::planned::{FAR, PLANNED, connection};
+use crate::planned::{FAR, PLANNED, collective, connection};
 use crate::roles::{ban, clone, cluster, does};
 
 const MIGRATABLE: (&str, &str) = ("allow-migrate", "true");
@@ -202,4 +202,23 @@ fn the_target_keeps_the_history_of_a_deleted_resource_as_long_as_the_source() {
 fn a_resource_with_a_pending_migration_is_not_said_to_stay() {
     let answer = &crate::summaries::text(&leaving(""), "vm")[0];
     assert!(answer.starts_with("vm is running on one and is migrating away"), "{answer}");
+}
+
+/// [MIGRATE-8]
+#[test]
+fn a_cloned_group_is_recovered_after_a_failed_migration() {
+    let ends = "migrate_source='one' migrate_target='two' interval=";
+    let members = ["a", "b"].map(|id| primitive(id, &[MIGRATABLE], "")).concat();
+    let group = collective("group", "g", &[], &members);
+    let probe = |id| entry(id, "monitor", 7).replace("1699999000", "1699998000");
+    let small = TestCluster::of(2)
+        .resource(&collective("clone", "all", &[("clone-max", "1")], &group))
+        .history(0, entry("a", "migrate_to", 1).replace("interval=", ends))
+        .ran(0, "b", "start", 0)
+        .history(1, probe("a") + &probe("b"))
+        .status(PLANNED);
+    let actions = small.actions();
+    assert!(!actions.iter().any(|it| it.contains("_monitor_0")), "{actions:?}");
+    assert!(does(&small, "a_stop_0 two"), "{actions:?}");
+    assert_sequence(&small, &["b_stop_0", "a_stop_0", "a_start_0", "b_start_0"]);
 }

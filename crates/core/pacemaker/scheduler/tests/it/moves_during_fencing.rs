@@ -36,11 +36,10 @@ fn a_healthy_resource_is_stopped_after_the_fencing() {
     assert_eq!([waits(""), waits(PLANNED)], [false, true]);
 }
 
-#[test]
-fn a_healthy_resource_is_stopped_after_the_unfencing_of_its_next_node() {
-    let cluster = TestCluster::of(2)
+/// Only node two is unfenced, and `db` prefers node one.
+fn unfencing() -> TestCluster {
+    TestCluster::of(2)
         .fencing()
-        .option("enable-startup-probes", "false")
         .resource(
             "<primitive id='disk' class='stonith' type='fence_scsi'><meta_attributes id='m'>\
              <nvpair id='p' name='provides' value='unfencing'/></meta_attributes></primitive>",
@@ -48,8 +47,29 @@ fn a_healthy_resource_is_stopped_after_the_unfencing_of_its_next_node() {
         .primitive("db", &[], "")
         .constraint("<rsc_location id='l' rsc='db' node='one' score='50'/>")
         .attribute(1, "#node-unfenced", "1")
-        .ran(1, "db", "start", 0);
-    assert!(is_sequence(&cluster.status(PLANNED), &["stonith-one-on", "db_stop_0"]));
+        .status(PLANNED)
+}
+
+#[test]
+fn a_healthy_resource_is_stopped_after_the_unfencing_of_its_next_node() {
+    let cluster = unfencing().option("enable-startup-probes", "false").ran(1, "db", "start", 0);
+    assert!(is_sequence(&cluster, &["stonith-one-on", "db_stop_0"]));
+}
+
+/// [SCHED-96]
+#[test]
+fn no_start_waits_for_a_node_whose_unfencing_has_failed() {
+    let failed = || unfencing().attribute(0, "#unfencing-failed", "true");
+    let on_one = |cluster: TestCluster| {
+        let mut actions = cluster.actions();
+        actions.retain(|it| it.ends_with(" one") && !it.starts_with("disk"));
+        actions
+    };
+    assert_eq!(on_one(failed()), ["stonith-one-on one"]);
+    assert!(failed().actions().contains(&"db_start_0 two".to_owned()));
+    assert!(!is_sequence(&failed(), &["stonith-one-on", "db_start_0"]));
+    let later = failed().attribute(0, "#node-unfenced", "1");
+    assert_eq!(on_one(later), ["db_monitor_0 one", "db_start_0 one"]);
 }
 
 #[test]

@@ -331,6 +331,22 @@ fn an_administrators_unfencing_makes_the_dc_retry_its_own() {
     }
 }
 
+/// [CTRL-84]
+#[test]
+fn a_failed_unfencing_is_recorded_only_for_a_node_with_a_complete_history() {
+    for (was_idle, keeps_claims) in [(true, true), (true, false), (false, true)] {
+        let mut kit = Kit::idle_dc();
+        let roster = kit.core.nodes.roster_mut();
+        roster.set_idle(3, was_idle);
+        roster.set_idle(3, false);
+        roster.set_reconciles(3, keeps_claims);
+        kit.plan(&plan(50, &fence("").replace("reboot", "on")));
+        kit.event("stonith-ng", &fenced(last_call(&kit), 1));
+        let updates = kit.count("attrd", &["#unfencing-failed", "n3"]);
+        assert_eq!(updates, usize::from(was_idle && keeps_claims));
+    }
+}
+
 /// Whether the controller applies the success of an operation that began `age_ms` ago.
 fn counts(kit: &mut Kit, target: &str, age_ms: u32) -> bool {
     let age = format!("st_age_ms='{age_ms}' st_target=");

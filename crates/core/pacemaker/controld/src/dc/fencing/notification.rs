@@ -44,7 +44,7 @@ impl Fencing<'_> {
             if self.fsm.is_dc() {
                 let name = self.nodes.canonical_name(target);
                 let is_remote = self.nodes.is_remote(&name);
-                self.attrd.set_on(self.rt, &name, is_remote, "#node-unfenced", None);
+                self.attrd.set_on(self.rt, &name, is_remote, cib_status::UNFENCED, None);
             }
         }
         is_earlier

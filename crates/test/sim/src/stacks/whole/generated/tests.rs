@@ -314,6 +314,23 @@ fn a_new_dc_cancels_a_monitor_that_has_only_a_failure_entry() {
     assert_eq!(found, Some(Checker::Membership));
 }
 
+/// [SCHED-96] The fence device fails when n1 returns from its fencing, and then `b` fails on n2.
+#[test]
+fn a_node_that_cannot_be_unfenced_delays_no_recovery() {
+    let mut case = case(&[Action::PowerOff(N1)]);
+    case.steps.extend([
+        Step(Trigger::InState("S_INTEGRATION"), Action::BreakFencingS(PowerMode::Fail, 150)),
+        Step(Trigger::AfterMs(30_000), Action::Crash(Which::Id("b".into()), NOT_RUNNING)),
+    ]);
+    case.config.fencing = Fencing::Unfencing;
+    let mut driver = Driver::new(&case, &case.config, TraceRetention::Hash);
+    assert!(driver.run(&case).is_ok());
+    let mut story = driver.story.iter().skip_while(|it| !it.ends_with("b fails on n2"));
+    for line in ["start of b on n2 returns 0", "switches n1 on", "start of a on n1 returns 0"] {
+        assert!(story.any(|it| it.ends_with(line)), "{line}: {:#?}", driver.story);
+    }
+}
+
 /// [CLAIM-16]
 #[test]
 fn the_peers_of_a_fenced_instance_get_one_post_stop() {
@@ -394,6 +411,10 @@ const RARE_SITUATIONS: &[(u64, &str)] = &[
     (212_169, "[SCHED-39] a move restarts a clone, which deletes its promotion scores"),
     (214_104, "[SCHED-91] the probe of a claim follows a demotion"),
     (214_589, "[CTRL-40] a demotion follows a failed start"),
+    (225_734, "[MIGRATE-8] the migration of a cloned group's first member fails"),
+    (226_741, "[SCHED-52] a switchover stops the sticky resource that has caused it"),
+    (132_419, "[SCHED-53] an ignored failure expires before its monitor has run again"),
+    (226_728, "a monitor raises a promotion score during a transition-delay"),
     (209_875, "[SCHED-56] a node is fenced while a cloned group starts"),
     (50_767_073_226, "the only other member runs no Pacemaker, so a fencing fails"),
     (50_767_073_531, "[CLAIM-10] a start outlives the executor and the controller"),
