@@ -152,6 +152,12 @@ impl Synchronizer {
             return;
         }
         match reply.origin() {
+            Some(host) if is_left_to_join(cib, host, is_peer_newer) => {
+                out.log(
+                    Level::Info,
+                    format!("Not syncing with {host} before it has joined the DC"),
+                );
+            }
             Some(host) if is_peer_newer => request_cib(now, host, peer_feature_set, peers, out),
             host => drop(send_cib(now, reply, host, cib, peers, out)),
         }
@@ -229,6 +235,16 @@ impl Synchronizer {
     pub(crate) fn start_digest_check(&mut self) -> u64 {
         self.digests.start()
     }
+}
+
+/// [BASED-2] Whether the DC's join must repair a difference. The join first waits for pending actions
+/// and keeps the quorate partition's tickets, both of which a full sync would lose. A node without a
+/// controller has neither, so its own CIB may be replaced.
+fn is_left_to_join(cib: &LocalCib, host: &str, is_peer_newer: bool) -> bool {
+    let mut states = cib_status::cluster_nodes(cib.document().root());
+    states.find(|it| it.name().eq_ignore_ascii_case(host)).is_some_and(|state| {
+        state.join() != Some("member") && (is_peer_newer || state.has_controller())
+    })
 }
 
 /// Schedules a digest comparison after a successful request. Only a real change postpones a

@@ -178,6 +178,26 @@ fn sent(kit: &mut Kit) -> Vec<(messaging::cluster::Destination, String)> {
     kit.based.peers.take_sent()
 }
 
+/// [BASED-2]
+#[test]
+fn a_node_that_has_yet_to_join_is_not_synchronized() {
+    let syncs = |state: &str, epoch: &str| {
+        let mut kit = Kit::new();
+        let state = format!("<status><node_state id='2' uname='n2' {state}/></status>");
+        kit.message("n2", &request("cib_replace", 0, "cib_section=\"status\"", &state));
+        sent(&mut kit);
+        let number = kit.based.sync.start_digest_check();
+        let text = ping_reply(&kit, number, "ff")
+            .replace("<cib epoch=\"1\"", &format!("<cib epoch='{epoch}'"));
+        kit.message("n2", &text);
+        !sent(&mut kit).is_empty()
+    };
+    let older_and_newer = |state| ["0", "900"].map(|epoch| syncs(state, epoch));
+    assert_eq!(older_and_newer("crmd='online' join='member'"), [true, true]);
+    assert_eq!(older_and_newer("crmd='online' join='pending'"), [false, false]);
+    assert_eq!(older_and_newer("crmd='offline' join='down'"), [true, false]);
+}
+
 fn differing_peer_gets_a_full_sync() {
     let mut kit = Kit::new();
     let number = kit.based.sync.start_digest_check();
