@@ -10,8 +10,7 @@ use crate::action::Action;
 use crate::attributes::Attrs;
 use crate::cluster::Cluster;
 use crate::definition::ResourceKind;
-use crate::digest::DigestComparison;
-use crate::flags::{ActionFlags, OrderingFlags, RscFlags};
+use crate::flags::{ActionFlags, RscFlags};
 use crate::ids::{ActionIdx, NodeIdx, RscIdx};
 use crate::node::NodeKind;
 use crate::role::{NoQuorumPolicy, OnFail, Requires, Role};
@@ -360,47 +359,6 @@ impl Cluster {
         action
     }
 
-    /// Adds the digests of all unfencing devices to a fencing action. Returns whether any device's
-    /// parameters have changed since the node was last unfenced.
-    fn add_unfencing_digests(&mut self, action: ActionIdx, node: NodeIdx) -> bool {
-        let mut devices = Vec::new();
-        for rsc in self.top_level.clone() {
-            self.find_unfencing_devices(rsc, &mut devices);
-        }
-        let (mut all, mut secure, mut changed) = (String::new(), String::new(), false);
-        for device in devices.into_iter().rev() {
-            let agent = self[device].meta("type").unwrap_or_default().to_owned();
-            let digest = self.compare_fencing_digest(device, &agent, node);
-            let id = Arc::clone(&self[device].id);
-            if digest.comparison == DigestComparison::Mismatch {
-                changed = true;
-                let name = &self[node].name;
-                let message =
-                    format!("notice: Unfencing node {name} because the definition of {id} changed");
-                self.messages.push(message);
-            }
-            all.push_str(&format!("{id}:{agent}:{},", digest.all));
-            secure.push_str(&format!("{id}:{agent}:{},", digest.secure.unwrap_or_default()));
-        }
-        self.actions[action].set_meta("digests-all", &all);
-        self.actions[action].set_meta("digests-secure", &secure);
-        changed
-    }
-
-    fn find_unfencing_devices(&self, rsc: RscIdx, devices: &mut Vec<RscIdx>) {
-        let resource = &self[rsc];
-        if !resource.children.is_empty() {
-            for child in &resource.children {
-                self.find_unfencing_devices(*child, devices);
-            }
-        } else if resource.is(RscFlags::FENCE_DEVICE)
-            && (resource.is(RscFlags::NEEDS_UNFENCING)
-                || resource.meta("provides").is_some_and(|p| p.eq_ignore_ascii_case("unfencing")))
-        {
-            devices.push(rsc);
-        }
-    }
-
     /// The `priority-fencing-delay` for a node, in seconds. It applies to an offline cluster node
     /// that has the highest resource priority, while this partition has no majority.
     fn priority_delay(&self, node: NodeIdx) -> i64 {
@@ -488,37 +446,6 @@ impl Cluster {
             self.reports.warning(FUNCTION, text);
             self[node].unclean = true;
             self.fence_op(node, None, true, Some(reason), priority_delay);
-        }
-    }
-
-    /// Schedules the unfencing of a node, ordered before `dependency`. Without a usable node, all
-    /// allowed nodes of the fence device `rsc` are unfenced.
-    pub fn trigger_unfencing(
-        &mut self,
-        rsc: Option<RscIdx>,
-        node: Option<NodeIdx>,
-        reason: &str,
-        dependency: Option<ActionIdx>,
-    ) {
-        let is_device = rsc.is_none_or(|rsc| self[rsc].is(RscFlags::FENCE_DEVICE));
-        if !self.options.unfencing_enabled || !is_device {
-            return;
-        }
-        let usable = |cluster: &Self, node: NodeIdx| {
-            let node = &cluster[node];
-            node.online && !node.unclean && !node.shutdown
-        };
-        if let Some(node) = node.filter(|node| usable(self, *node)) {
-            let unfence = self.fence_op(node, Some("on"), false, Some(reason), false);
-            if let Some(dependency) = dependency {
-                self.actions.order(unfence, dependency, OrderingFlags::ORDERED);
-            }
-        } else if let Some(rsc) = rsc {
-            for node in self[rsc].allowed.nodes() {
-                if usable(self, node) {
-                    self.trigger_unfencing(Some(rsc), Some(node), reason, dependency);
-                }
-            }
         }
     }
 

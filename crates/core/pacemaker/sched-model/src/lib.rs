@@ -39,6 +39,7 @@ pub mod rules;
 pub mod sort;
 mod target_role;
 pub mod text;
+mod unfencing;
 mod unpack;
 
 pub use ::rules::RegexMatcher;

@@ -31,3 +31,4 @@ mod roles;
 mod settling;
 mod summaries;
 mod tags;
+mod unfencing;

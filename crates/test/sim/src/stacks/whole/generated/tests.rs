@@ -416,6 +416,7 @@ const RARE_SITUATIONS: &[(u64, &str)] = &[
     (132_419, "[SCHED-53] an ignored failure expires before its monitor has run again"),
     (226_728, "a monitor raises a promotion score during a transition-delay"),
     (226_801, "[BASED-2] a node with a newer CIB waits to join during a start"),
+    (228_698, "[SCHED-97] an unfencing aborts the restart of its changed device"),
     (209_875, "[SCHED-56] a node is fenced while a cloned group starts"),
     (50_767_073_226, "the only other member runs no Pacemaker, so a fencing fails"),
     (50_767_073_531, "[CLAIM-10] a start outlives the executor and the controller"),

@@ -1,0 +1,98 @@
+//! Schedules unfencings, and records the device definitions with which each one is done.
+
+use std::sync::Arc;
+
+use crate::attributes::get_attr;
+use crate::cluster::Cluster;
+use crate::digest::DigestComparison;
+use crate::flags::{OrderingFlags, RscFlags};
+use crate::ids::{ActionIdx, NodeIdx, RscIdx};
+
+impl Cluster {
+    /// Schedules the unfencing of a node, ordered before `dependency`. `rsc` is the fence device
+    /// whose change requires it. Without a usable node, all of its allowed nodes are unfenced.
+    pub fn trigger_unfencing(
+        &mut self,
+        rsc: Option<RscIdx>,
+        node: Option<NodeIdx>,
+        reason: &str,
+        dependency: Option<ActionIdx>,
+    ) {
+        let is_device = rsc.is_none_or(|rsc| self[rsc].is(RscFlags::FENCE_DEVICE));
+        if !self.options.unfencing_enabled || !is_device {
+            return;
+        }
+        let usable = |cluster: &Self, node: NodeIdx| {
+            let node = &cluster[node];
+            node.online && !node.unclean && !node.shutdown
+        };
+        if let Some(node) = node.filter(|node| usable(self, *node)) {
+            if rsc.is_some() && self.verdict.is_planned && self.has_current_unfencing(node) {
+                return;
+            }
+            let unfence = self.fence_op(node, Some("on"), false, Some(reason), false);
+            if let Some(dependency) = dependency {
+                self.actions.order(unfence, dependency, OrderingFlags::ORDERED);
+            }
+        } else if let Some(rsc) = rsc {
+            for node in self[rsc].allowed.nodes() {
+                if usable(self, node) {
+                    self.trigger_unfencing(Some(rsc), Some(node), reason, dependency);
+                }
+            }
+        }
+    }
+
+    /// [SCHED-97] Whether a node's last unfencing has used the current definitions of the devices.
+    fn has_current_unfencing(&mut self, node: NodeIdx) -> bool {
+        let unfence = self.fence_op(node, Some("on"), true, None, false);
+        self.actions[unfence].meta("digests-all") == get_attr(&self[node].attrs, "#digests-all")
+    }
+
+    /// Adds the digests of all unfencing devices to a fencing action. Returns whether any device's
+    /// parameters have changed since the node was last unfenced.
+    pub(crate) fn add_unfencing_digests(&mut self, action: ActionIdx, node: NodeIdx) -> bool {
+        let mut devices = Vec::new();
+        for rsc in &self.top_level {
+            self.find_fence_devices(*rsc, &mut devices);
+        }
+        // [SCHED-97] If no device declares unfencing, any of them may do it.
+        if !self.verdict.is_planned || devices.iter().any(|it| self.declares_unfencing(*it)) {
+            devices.retain(|it| self.declares_unfencing(*it));
+        }
+        let (mut all, mut secure, mut changed) = (String::new(), String::new(), false);
+        for device in devices.into_iter().rev() {
+            let agent = self[device].meta("type").unwrap_or_default().to_owned();
+            let digest = self.compare_fencing_digest(device, &agent, node);
+            let id = Arc::clone(&self[device].id);
+            if digest.comparison == DigestComparison::Mismatch && self.declares_unfencing(device) {
+                changed = true;
+                let name = &self[node].name;
+                let message =
+                    format!("notice: Unfencing node {name} because the definition of {id} changed");
+                self.messages.push(message);
+            }
+            all.push_str(&format!("{id}:{agent}:{},", digest.all));
+            secure.push_str(&format!("{id}:{agent}:{},", digest.secure.unwrap_or_default()));
+        }
+        self.actions[action].set_meta("digests-all", &all);
+        self.actions[action].set_meta("digests-secure", &secure);
+        changed
+    }
+
+    fn find_fence_devices(&self, rsc: RscIdx, devices: &mut Vec<RscIdx>) {
+        let resource = &self[rsc];
+        if !resource.children.is_empty() {
+            for child in &resource.children {
+                self.find_fence_devices(*child, devices);
+            }
+        } else if resource.is(RscFlags::FENCE_DEVICE) {
+            devices.push(rsc);
+        }
+    }
+
+    fn declares_unfencing(&self, device: RscIdx) -> bool {
+        self[device].is(RscFlags::NEEDS_UNFENCING)
+            || self[device].meta("provides").is_some_and(|it| it.eq_ignore_ascii_case("unfencing"))
+    }
+}

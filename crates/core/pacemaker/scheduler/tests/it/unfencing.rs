@@ -1,0 +1,67 @@
+//! [SCHED-97] Which changes of fence devices repeat a node's unfencing.
+
+use crate::cluster::{TestCluster, entry};
+use crate::planned::PLANNED;
+
+const PROVIDES: &str = "<meta_attributes id='m'><nvpair id='p' name='provides' value='unfencing'/>\
+                        </meta_attributes>";
+
+fn parameter(id: &str, value: &str) -> String {
+    format!(
+        "<instance_attributes id='{id}-i'><nvpair id='{id}-v' name='pcmk_host_map' \
+         value='{value}'/></instance_attributes>"
+    )
+}
+
+/// Both devices and `db` run on an unfenced node. The devices were started without parameters.
+fn running(disk: &str, power: &str) -> TestCluster {
+    let cluster = TestCluster::of(1)
+        .fencing()
+        .primitive("db", &[("requires", "unfencing")], "")
+        .ran(0, "db", "start", 0)
+        .attribute(0, "#node-unfenced", "1");
+    [("disk", disk), ("power", power)].into_iter().fold(cluster, |cluster, (id, more)| {
+        let agent = r#"class="stonith" type="Nothing""#;
+        let start = entry(id, "start", 0);
+        cluster
+            .resource(&format!("<primitive id='{id}' {agent}>{more}</primitive>"))
+            .history(0, start.replace(r#"class="ocf" provider="systole" type="Nothing""#, agent))
+    })
+}
+
+/// Adds the digests that the DC would record after unfencing the node in `earlier`.
+fn unfenced_as(cluster: TestCluster, earlier: TestCluster) -> TestCluster {
+    let plan = earlier.status(PLANNED).plan();
+    let unfence = &plan.actions[plan.actions.singleton("stonith-one-on").unwrap()];
+    cluster.attribute(0, "#digests-all", unfence.meta("digests-all").unwrap())
+}
+
+fn restarts_db(cluster: &TestCluster) -> bool {
+    let actions = cluster.actions();
+    let has = |key: &str| actions.contains(&format!("{key} one"));
+    assert!(has("disk_stop_0") || has("power_stop_0"), "{actions:?}");
+    assert_eq!(has("stonith-one-on"), has("db_stop_0"));
+    has("db_stop_0")
+}
+
+#[test]
+fn a_changed_device_unfences_its_node_once() {
+    for meta in [PROVIDES, ""] {
+        let changed = || running(&(parameter("disk", "one:1") + meta), "");
+        assert!(restarts_db(&unfenced_as(changed(), running(meta, "")).status(PLANNED)));
+        assert!(!restarts_db(&unfenced_as(changed(), changed()).status(PLANNED)));
+        assert!(restarts_db(&unfenced_as(changed(), changed())));
+    }
+}
+
+#[test]
+fn the_change_of_a_device_that_does_not_unfence_restarts_nothing_else() {
+    let changed = running(PROVIDES, &parameter("power", "one:1"));
+    assert!(!restarts_db(&unfenced_as(changed, running(PROVIDES, "")).status(PLANNED)));
+}
+
+#[test]
+fn undeclared_devices_without_digests_restart_nothing() {
+    let cluster = running("", "").attribute(0, "#digests-all", "").status(PLANNED);
+    assert_eq!(cluster.actions(), [""; 0]);
+}
