@@ -31,6 +31,9 @@ pub(crate) struct Exclusions {
     /// The nodes to which primitives are pinned, because the next transition would change any other
     /// placement (SCHED-52).
     pub(crate) pins: Layout,
+    /// The promotions that stay, because a switchover would be undone (SCHED-52). Unlike `pins`,
+    /// this does not restrict the nodes of the instances.
+    pub(crate) kept_promotions: Layout,
     /// The primitives with `multiple-active=stop_unexpected` that an order restarts.
     pub(crate) restarted: BTreeSet<RscIdx>,
     /// The starts and promotions that an earlier graph left out, by key and node, each with the

@@ -18,7 +18,7 @@ use sched_model::{
 use crate::assignment::interleave::{is_partner, missing_partner};
 use crate::common::graph_filter::belongs_in_graph;
 use crate::common::resources::primitives;
-use crate::exclusions::{BlockedAssignment, Exclusions, Layout, Prerequisite, first_primitive};
+use crate::exclusions::{BlockedAssignment, Exclusions, Prerequisite, first_primitive};
 use crate::phases;
 use crate::plan::Plan;
 use crate::score_log::ScoreLogOptions;
@@ -44,8 +44,11 @@ pub(crate) fn may_be_needed(cluster: &Cluster) -> bool {
 /// Computes a plan, and revises it until it yields no new exclusions. The first plan, which is the
 /// one that upstream computes, is returned unless the revised one has different actions. Moves that
 /// gain nothing do not count.
-pub(crate) fn plan(cluster: &Cluster, log_options: ScoreLogOptions, pins: &Layout) -> Plan {
-    let mut exclusions = Exclusions { pins: pins.clone(), ..Exclusions::default() };
+pub(crate) fn plan(
+    cluster: &Cluster,
+    log_options: ScoreLogOptions,
+    mut exclusions: Exclusions,
+) -> Plan {
     let first = phases::run(cluster.clone(), log_options, &exclusions);
     if !may_be_needed(cluster) {
         return first;

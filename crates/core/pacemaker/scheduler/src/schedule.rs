@@ -3,7 +3,7 @@
 use sched_model::Cluster;
 
 use crate::criteria::apply_node_criteria;
-use crate::exclusions::{Exclusions, Layout};
+use crate::exclusions::Exclusions;
 use crate::plan::Plan;
 use crate::score_log::ScoreLogOptions;
 use crate::{phases, revision, settling};
@@ -17,7 +17,7 @@ impl Plan {
         if settling::may_be_needed(&cluster) {
             settling::plan(&cluster, log_options)
         } else if revision::may_be_needed(&cluster) {
-            revision::plan(&cluster, log_options, &Layout::new())
+            revision::plan(&cluster, log_options, Exclusions::default())
         } else {
             phases::run(cluster, log_options, &Exclusions::default())
         }

@@ -67,9 +67,9 @@ impl Cluster {
         expired && !(op.interval_ms == 0 && op.task == Task::Monitor && is_conclusive)
     }
 
-    /// [SCHED-53] Whether the resource's history on the node has a recurring operation that still
-    /// fails. No entry of that history may expire then, because any expiry clears the failure. The
-    /// operation would be repeated endlessly, and a recovery would never complete.
+    /// [SCHED-53] Whether the resource's history on the node has an enabled recurring operation
+    /// that still fails. No entry of that history may expire then, because any expiry clears the
+    /// failure. The operation would be repeated endlessly, and a recovery would never complete.
     fn is_still_failing(&self, op: &RecordedOp) -> bool {
         let RecordedOp { rsc, node, .. } = *op;
         let resource = &self[rsc];
@@ -80,7 +80,10 @@ impl Cluster {
         let name = resource.history_name.as_deref().unwrap_or(&resource.id);
         (self.histories.for_resource(&self[node].name, name))
             .flat_map(RscHistory::entries)
-            .any(|entry| self.histories[entry].is_still_failing())
+            .map(|entry| &self.histories[entry])
+            .filter(|entry| entry.is_still_failing())
+            .filter_map(|entry| entry.task.as_ref().zip(Some(entry.interval_ms)))
+            .any(|(task, interval_ms)| resource.def.op(task, interval_ms, false).is_some())
     }
 
     /// Whether `failure-timeout` does not apply to an entry yet. With `reconnect_interval`, a

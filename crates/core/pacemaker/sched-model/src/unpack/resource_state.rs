@@ -163,7 +163,7 @@ impl Cluster {
                 if *first == node || self.verdict.is_planned && locations.contains(&node) {
                     found = self.find_in_instance(child, name);
                     if found.is_some_and(|rsc| !self[rsc].running_on.is_empty()) {
-                        (found, skip_inactive) = (None, true);
+                        (found, skip_inactive) = (None, skip_inactive || *first == node);
                     }
                 }
             } else if !skip_inactive && inactive.is_none() && !self[child].is(RscFlags::BLOCKED) {

@@ -175,13 +175,11 @@ impl ProbeScheduler<'_> {
         true
     }
 
-    /// Whether a node's history shows the state of a primitive. [MIGRATE-8] For a member of an
-    /// anonymous instance, that history may have gone to another instance.
+    /// Whether a node's history shows the state of a primitive. [MIGRATE-8] In an anonymous clone,
+    /// that history may have gone to another instance.
     fn is_known_on(&self, rsc: RscIdx, node: NodeIdx) -> bool {
         let (resource, top) = (&self.cluster[rsc], self.cluster.uber_parent(rsc));
-        let is_shared = self.cluster.verdict.is_planned
-            && resource.parent != Some(top)
-            && self.cluster.is_anonymous_clone(top);
+        let is_shared = self.cluster.verdict.is_planned && self.cluster.is_anonymous_clone(top);
         resource.known_on.contains(node)
             || is_shared && is_known_in_clone(self.cluster, top, &resource.def.id, node)
     }
@@ -274,9 +272,13 @@ impl ProbeScheduler<'_> {
             }
         }
         sort_instances_by_number(self.cluster, rsc);
-        let instances = self.cluster[rsc].children.clone();
+        let mut instances = self.cluster[rsc].children.clone();
         if self.cluster[rsc].is(RscFlags::UNIQUE) {
             return self.probe_all(&instances, node);
+        }
+        // [MIGRATE-8] A surplus instance is never probed, but may have some members' histories.
+        if self.cluster.verdict.is_planned {
+            instances.retain(|instance| !self.cluster[*instance].is(RscFlags::REMOVED));
         }
         let on = |instance: &RscIdx| {
             self.cluster.location(*instance, LocationKind::Assigned) == Some(node)

@@ -22,8 +22,9 @@ impl Assigner<'_> {
     /// with a pinned promotion come first.
     pub(super) fn promotion_candidates(&self, clone: RscIdx) -> Vec<RscIdx> {
         let mut instances = self.cluster[clone].children.clone();
-        let pins = &self.exclusions.pins;
-        instances.sort_by_key(|instance| !is_promotion_pinned(self.cluster, pins, *instance));
+        for pins in [&self.exclusions.pins, &self.exclusions.kept_promotions] {
+            instances.sort_by_key(|instance| !is_promotion_pinned(self.cluster, pins, *instance));
+        }
         if mutant::active("SCHED-22/remove") {
             return instances;
         }

@@ -26,6 +26,9 @@ impl Plan {
             if let Some(promote) = self.unrunnable(rsc, &Task::Promote) {
                 return Some(("cannot be promoted", self.blocker(rsc, promote)));
             }
+            if let Some(cause) = self.withheld_switchover(rsc).filter(|_| is_promoted) {
+                return Some(("will stay promoted", cause));
+            }
             let rank = if self.promotion_scores(clone, false).any(|other| other > score) {
                 "not the best, but an instance with a higher score could not take or keep the role"
             } else if clone_data.promoted_max > 1 {
@@ -82,7 +85,10 @@ impl Plan {
             matches!(self.options.no_quorum, NoQuorumPolicy::Freeze | NoQuorumPolicy::Demote);
         found.extend((!self.quorate && needs_quorum).then(causes::no_quorum));
         let Some(node) = self[rsc].assigned_node() else { return found };
-        if self[self.instance_of(rsc)].sort_index >= 0 {
+        let score = self[self.instance_of(rsc)].sort_index;
+        if score >= 0 {
+            let wins = self.promotion_scores(self.uber_parent(rsc), true).any(|it| it < score);
+            found.extend(self.withheld_switchover(rsc).filter(|_| wins));
             return found;
         }
         let terms = self.promotion_terms(rsc, node).into_iter();
@@ -94,6 +100,18 @@ impl Plan {
             found.extend(self.last_failure_cause(rsc, node).cloned());
         }
         found
+    }
+
+    /// [SCHED-52] The cause, if the promotion of an instance's clone stays against the scores.
+    fn withheld_switchover(&self, rsc: RscIdx) -> Option<Cause> {
+        let clone = self.uber_parent(rsc);
+        let attractor = *self.diagnostics.kept_promotions.get(&clone)?;
+        let subject = match attractor {
+            Some(it) => format!("{}, whose stickiness", self[it].id),
+            None => "the resource that".to_owned(),
+        };
+        let text = format!("a switchover would stop {subject} causes it, and would then be undone");
+        Some(Cause::new("settling", text).with_resource_origin(self, attractor.unwrap_or(clone)))
     }
 
     /// What goes into the promotion score of an instance on its node, each with its amount.

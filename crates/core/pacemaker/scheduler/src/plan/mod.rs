@@ -5,7 +5,7 @@ mod dot;
 mod reach;
 
 use std::cell::OnceCell;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{Deref, DerefMut};
 
 use cib_status::Hold;
@@ -44,6 +44,8 @@ pub(crate) struct Diagnostics {
     pub(crate) unpaired: Vec<BlockedAssignment>,
     /// The actions that were left out of the graph because one of their inputs is not in it.
     pub(crate) dropped: Vec<ActionIdx>,
+    /// The clones whose switchover is withheld (SCHED-52), each with a resource that it would stop.
+    pub(crate) kept_promotions: BTreeMap<RscIdx, Option<RscIdx>>,
     /// The actions that are in an ordering loop or wait for one. Only an explanation computes this.
     pub(crate) deadlocked: OnceCell<BTreeSet<ActionIdx>>,
 }

@@ -222,3 +222,25 @@ fn a_cloned_group_is_recovered_after_a_failed_migration() {
     assert!(does(&small, "a_stop_0 two"), "{actions:?}");
     assert_sequence(&small, &["b_stop_0", "a_stop_0", "a_start_0", "b_start_0"]);
 }
+
+/// [MIGRATE-8]
+#[test]
+fn the_target_of_a_failed_migration_is_probed_for_the_other_members() {
+    let ends = "migrate_source='one' migrate_target='two' interval=";
+    let members = ["a", "b"].map(|id| primitive(id, &[MIGRATABLE], "")).concat();
+    let group = collective("group", "g", &[], &members);
+    for max in ["1", "2"] {
+        let small = TestCluster::of(2)
+            .resource(&collective("clone", "all", &[("clone-max", max)], &group))
+            .ran(0, "a", "start", 0)
+            .history(0, entry("b", "migrate_to", 1).replace("interval=", ends))
+            .history(1, entry("b", "monitor", 7).replace("1699999000", "1699998000"))
+            .status(PLANNED);
+        let mut probes = small.actions();
+        probes.retain(|it| it.contains("_monitor_0"));
+        assert!(
+            matches!(&probes[..], [it] if it.starts_with('a') && it.ends_with("two")),
+            "{probes:?}"
+        );
+    }
+}

@@ -7,12 +7,18 @@ const DEVICE: &str = "<primitive id='power' class='stonith' type='fence_x'/>";
 
 /// `db` with a monitor that failed long before the input, and with these further entries.
 fn failed_monitor(meta: &[(&str, &str)], later: &str) -> TestCluster {
+    failed_monitor_with("interval='9s'", meta, later)
+}
+
+/// As [`failed_monitor`], where `op` has the attributes of the configured monitor.
+fn failed_monitor_with(op: &str, meta: &[(&str, &str)], later: &str) -> TestCluster {
     let failure = "<lrm_rsc_op id='db_last_failure_0' operation_key='db_monitor_9000' \
         operation='monitor' interval='9000' call-id='3' rc-code='7' op-status='0' \
         last-rc-change='1699999010' transition-key='2:1:0:x' transition-magic='0:7;2:1:0:x'/>";
     let history = entry("db", "start", 0).replace("</lrm_r", &format!("{failure}{later}</lrm_r"));
     let meta = [meta, &[("failure-timeout", "1s")]].concat();
-    without_probes(1).primitive("db", &meta, "").history(0, history)
+    let ops = format!("<operations><op id='m' name='monitor' {op}/></operations>");
+    without_probes(1).primitive("db", &meta, &ops).history(0, history)
 }
 
 /// [SCHED-53]
@@ -36,6 +42,9 @@ fn a_failed_monitor_expires_only_after_its_recovery() {
             .actions();
         assert!(!actions.iter().any(|it| it.contains("clear_failcount")), "{actions:?}");
         assert_eq!(actions.contains(&"db_stop_0 one".to_owned()), managed == "true");
+    }
+    for op in ["interval='20s'", "interval='9s' enabled='false'"] {
+        assert!(!is_failed(failed_monitor_with(op, &[], "").status(PLANNED)), "{op}");
     }
     let kept = failed_monitor(&[("maintenance", "true")], "").status(PLANNED).plan();
     assert!(kept.failed_ops.is_empty());

@@ -124,9 +124,9 @@ fn a_promotion_that_would_return_is_kept() {
         assert!(small.actions().iter().any(|it| it.contains("_demote_0 ")));
         let planned = small.status(PLANNED);
         assert_eq!(changes(&planned), [""; 0]);
-        for (instance, reason) in [(holder, "is not the best"), (other, "despite its total")] {
+        for instance in [holder, other] {
             let lines = text(&planned, &format!("db:{instance}"));
-            assert!(lines[0].contains(reason), "{lines:?}");
+            assert!(lines[0].contains("would stop the resource that causes it"), "{lines:?}");
         }
     }
 }
@@ -156,6 +156,16 @@ fn a_promotion_does_not_follow_a_sticky_resource_that_the_switchover_would_stop(
         "<rsc_order id='o' first='dbs' first-action='promote' then='app' then-action='start'/>";
     let switches = |small: TestCluster| small.actions().contains(&"db_promote_0 two".to_owned());
     assert_eq!(changes(&small(order, "5")), [""; 0]);
+    for id in ["db:0", "db:1"] {
+        let answer = &text(&small(order, "5"), id)[0];
+        assert!(answer.contains("a switchover would stop app, whose stickiness"), "{answer}");
+    }
+    let bystander = small(order, "5")
+        .primitive("web", &[("resource-stickiness", "INFINITY")], "")
+        .constraint(&location("web", "one", "50"))
+        .constraint("<rsc_order id='w' first='app' then='web'/>")
+        .ran(1, "web", "start", 0);
+    assert_eq!(changes(&bystander), [""; 0]);
     assert!(switches(small(order, "50")), "the agent prefers the other node");
     assert!(switches(small("", "5")), "without the order, the stickiness lasts");
 }
