@@ -27,7 +27,8 @@ impl Cluster {
             node.online && !node.unclean && !node.shutdown
         };
         if let Some(node) = node.filter(|node| usable(self, *node)) {
-            if rsc.is_some() && self.verdict.is_planned && self.has_current_unfencing(node) {
+            if self.verdict.is_planned && rsc.is_some_and(|it| self.is_unfencing_current(it, node))
+            {
                 return;
             }
             let unfence = self.fence_op(node, Some("on"), false, Some(reason), false);
@@ -43,10 +44,15 @@ impl Cluster {
         }
     }
 
-    /// [SCHED-97] Whether a node's last unfencing has used the current definitions of the devices.
-    fn has_current_unfencing(&mut self, node: NodeIdx) -> bool {
+    /// [SCHED-97] Whether a node's last unfencing has used the current definition of a device, or
+    /// does not involve that device.
+    fn is_unfencing_current(&mut self, device: RscIdx, node: NodeIdx) -> bool {
         let unfence = self.fence_op(node, Some("on"), true, None, false);
-        self.actions[unfence].meta("digests-all") == get_attr(&self[node].attrs, "#digests-all")
+        let recorded = get_attr(&self[node].attrs, "#digests-all").unwrap_or_default();
+        let prefix = format!("{}:", self[device].id);
+        let mut current = self.actions[unfence].meta("digests-all").unwrap_or_default().split(',');
+        let own = current.find(|entry| entry.starts_with(&prefix));
+        own.is_none_or(|own| recorded.split(',').any(|entry| entry == own))
     }
 
     /// Adds the digests of all unfencing devices to a fencing action. Returns whether any device's

@@ -21,5 +21,5 @@ pub(crate) fn is_locked_out(cluster: &Cluster, rsc: RscIdx, node: NodeIdx) -> bo
         && follows_unfencing(cluster, rsc)
         && cluster.own_attr(node, UNFENCING_FAILED).is_some()
         && !is_unfenced(cluster, node)
-        && !cluster[cluster.uber_parent(rsc)].running_on.contains(&node)
+        && !cluster[node].running.iter().any(|it| cluster[*it].def.id == cluster[rsc].def.id)
 }

@@ -63,10 +63,9 @@ impl NodeCriteria<'_> {
     fn ban_after_failed_unfencing(&mut self, node: NodeIdx) {
         let mut banned = primitives(self.cluster);
         banned.retain(|rsc| is_locked_out(self.cluster, *rsc, node));
-        if banned.is_empty() {
-            return;
-        }
-        self.cluster.trigger_unfencing(None, Some(node), "the last attempt has failed", None);
+        let Some(first) = banned.last() else { return };
+        let reason = format!("required by {}", self.cluster[*first].id);
+        self.cluster.trigger_unfencing(None, Some(node), &reason, None);
         self.cluster.set_cause(|cluster| causes::failed_unfencing(cluster, node));
         for rsc in banned {
             self.cluster.add_score(rsc, node, -INFINITY);

@@ -72,6 +72,21 @@ fn no_start_waits_for_a_node_whose_unfencing_has_failed() {
     assert_eq!(on_one(later), ["db_monitor_0 one", "db_start_0 one"]);
 }
 
+/// [SCHED-96]
+#[test]
+fn an_active_member_does_not_exempt_its_group_from_a_failed_unfencing() {
+    let members = primitive("a", &[("requires", "fencing")], "") + &primitive("b", &[], "");
+    let cluster = unfencing()
+        .resource(&collective("clone", "all", &[], &collective("group", "g", &[], &members)))
+        .attribute(0, "#unfencing-failed", "true")
+        .ran(0, "a", "start", 0)
+        .ran(1, "a", "start", 0)
+        .ran(1, "b", "monitor", 7);
+    let mut actions = cluster.actions();
+    actions.retain(|it| it.starts_with('b'));
+    assert!(matches!(&actions[..], [it] if it.ends_with("_start_0 two")), "{actions:?}");
+}
+
 #[test]
 fn the_members_of_a_group_and_colocated_resources_wait_together() {
     let members = primitive("db", &[], "") + &primitive("app", &[], "");

@@ -56,8 +56,13 @@ fn a_changed_device_unfences_its_node_once() {
 
 #[test]
 fn the_change_of_a_device_that_does_not_unfence_restarts_nothing_else() {
-    let changed = running(PROVIDES, &parameter("power", "one:1"));
-    assert!(!restarts_db(&unfenced_as(changed, running(PROVIDES, "")).status(PLANNED)));
+    let another =
+        format!("<primitive id='deleted' class='stonith' type='x'>{PROVIDES}</primitive>");
+    for deleted in ["", &another] {
+        let changed = running(PROVIDES, &parameter("power", "one:1"));
+        let earlier = running(PROVIDES, "").resource(deleted);
+        assert!(!restarts_db(&unfenced_as(changed, earlier).status(PLANNED)));
+    }
 }
 
 #[test]

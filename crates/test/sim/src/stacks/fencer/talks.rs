@@ -340,6 +340,17 @@ fn all_devices_that_unfence_must_do_so() {
     unfencing();
 }
 
+#[test]
+fn a_cloned_device_unfences_a_node_without_an_instance() {
+    let mut sim = FencerCluster::new(3, 1, &[device("scsi:0", &[("switch", "scsi")])]);
+    let instance =
+        "<st_device_id id='scsi' agent='fence_scsi'><attributes switch='scsi'/></st_device_id>";
+    let call = sim.request("n1", "st_device_register", options::SYNC, instance);
+    assert!(succeeded(&mut sim, &call));
+    let call = sim.fence("n1", "n3", "on");
+    assert!(succeeded(&mut sim, &call), "{:?}", sim.reply(&call));
+}
+
 /// An upstream peer leaves the choice of devices to the node that executes the action.
 pub(super) fn unfencing_for_a_peer() {
     let request = "<stonith_command t='stonith-ng' st_op='st_fence' st_callid='1' st_timeout='20' \

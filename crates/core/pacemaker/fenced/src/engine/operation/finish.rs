@@ -8,6 +8,7 @@ use pcmk_proto::fencer::MANUAL_DELEGATE;
 use pcmk_proto::fencer::{AGE, ActionResult, Message};
 use pcmk_types::ExecStatus;
 use pcmk_types::codes::ExitCode;
+use pcmk_types::key::clone_strip;
 use sansio::edge::Level;
 use sansio::{Now, mutant};
 
@@ -16,6 +17,12 @@ use crate::engine::device::{Device, runs_on_target_only};
 use crate::engine::replies::NotificationKind;
 use crate::engine::requester::Requester;
 use crate::engine::{Engine, EngineOutput, Timer, targeting, timestamp};
+
+/// Whether a peer's device ID names `device`. Every fencer has a cloned device from the CIB as
+/// `ID:0`, and also as `ID` while an instance runs on its node.
+fn is_same_device(id: &str, device: &Device) -> bool {
+    clone_strip(id) == clone_strip(&device.def.id)
+}
 
 impl Engine {
     /// Completes an operation whose actions have succeeded. An unfencing still fails if it may have
@@ -52,7 +59,7 @@ impl Engine {
             device.is_required(&capabilities, "on")
                 && runs_on_target_only(&capabilities, "on")
                 && device.is_known_to_fence(&capabilities, target)
-                && !operation.progress.devices.contains(&device.def.id)
+                && !operation.progress.devices.iter().any(|id| is_same_device(id, device))
         };
         self.devices.values().find(is_missed).map(|device| device.def.id.as_str())
     }
@@ -70,8 +77,8 @@ impl Engine {
             || (mutant::active("FENCE-31/weaken") && self.nodes.is_peer(target));
         let is_unknown = |device: &&Device| {
             let capabilities = self.metadata.capabilities(&device.def).unwrap_or_default();
-            let is_offered =
-                progress.capable_peers.iter().any(|peer| peer.offers.contains_key(&device.def.id));
+            let mut offers = progress.capable_peers.iter().flat_map(|peer| peer.offers.keys());
+            let is_offered = offers.any(|id| is_same_device(id, device));
             !capabilities.has_metadata
                 && device.is_known_to_fence(&capabilities, target)
                 && !is_offered
