@@ -67,10 +67,18 @@ impl Quorum {
         self.out.pop_front()
     }
 
-    /// [VQ-17] Sets the idle members that later notifications report.
+    /// [VQ-17] Sets the idle members that notifications report. If a member becomes idle between
+    /// two synchronizations, the clients that track this get the current view again.
     pub(crate) fn set_idle_nodes(&mut self, idle: &BTreeSet<Node>) {
-        if self.idle != *idle {
-            self.idle.clone_from(idle);
+        if self.idle == *idle {
+            return;
+        }
+        let has_news = !idle.is_subset(&self.idle) && self.view.ring == self.ring;
+        self.idle.clone_from(idle);
+        for conn in self.trackers() {
+            if has_news && self.clients.get(&conn).is_some_and(|it| it.wants_idle_nodes) {
+                self.notify_view(conn);
+            }
         }
     }
 

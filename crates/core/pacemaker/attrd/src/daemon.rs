@@ -234,7 +234,7 @@ impl AttributeManager {
             cpg::Event::Congested(is_congested) => {
                 self.server.set_congested(&mut self.out, is_congested);
             }
-            cpg::Event::GroupChanged { .. } | cpg::Event::Quorum { .. } => {}
+            cpg::Event::GroupChanged { .. } | cpg::Event::Quorum { .. } | cpg::Event::Idle(_) => {}
             cpg::Event::StartFailed { why } => {
                 let text = format!("Could not connect to the cluster: {why}");
                 self.exit(Exit::Fatal, Level::Critical, &text);

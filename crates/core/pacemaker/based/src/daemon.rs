@@ -162,7 +162,7 @@ impl Based {
                     &mut self.out,
                 );
             }
-            Event::NodeList { .. } | Event::Quorum { .. } => {}
+            Event::NodeList { .. } | Event::Quorum { .. } | Event::Idle(_) => {}
             Event::StartFailed { why } => {
                 let text = format!("Cannot sign in to the cluster... terminating: {why}");
                 self.exit(now, ExitCode::FATAL, Level::Critical, &text);

@@ -224,7 +224,7 @@ impl Fencer {
                     engine.set_idle_members(now, idle.iter().map(|node| node.0).collect());
                 }
             }
-            Event::Congested(_) | Event::NodeList { .. } => {}
+            Event::Congested(_) | Event::NodeList { .. } | Event::Idle(_) => {}
             Event::StartFailed { why } => {
                 self.log_and_exit(
                     exit::FATAL,

@@ -35,6 +35,12 @@ impl Controller {
                 }
                 self.on_view(quorate, ring_seq);
             }
+            ClusterEvent::Idle(nodes) => {
+                for node in nodes {
+                    let is_idle = !self.nodes.is_active(node.0);
+                    self.nodes.roster_mut().set_idle(node.0, is_idle);
+                }
+            }
             ClusterEvent::GroupChanged { left, .. } => self.on_left_group(&left),
             ClusterEvent::NodeList { nodes, .. } => {
                 self.roll_call.on_nodelist(nodes.iter().map(|(node, _)| node.0));

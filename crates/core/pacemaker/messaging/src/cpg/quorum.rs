@@ -21,6 +21,8 @@ pub(super) struct QuorumClient {
     attempts: u32,
     state: State,
     quorate: bool,
+    /// The ring of the last notification.
+    ring_seq: Option<u64>,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -136,6 +138,13 @@ impl QuorumClient {
         let Notification { quorate, ring_seq, members, idle } =
             Notification::decode_strict(&frame.body)?;
         let idle = idle.unwrap_or_default();
+        // [VQ-17] Applying the same view again would make a member of a node that was just fenced.
+        let is_repeated =
+            self.ring_seq.replace(ring_seq) == Some(ring_seq) && quorate == self.quorate;
+        if is_repeated && !idle.is_empty() && self.state == State::Running {
+            shared.event(Event::Idle(idle));
+            return Ok(());
+        }
         let (level, text) = match (quorate, quorate == self.quorate) {
             (true, false) => (Level::Notice, "Quorum acquired"),
             (false, false) => (Level::Warning, "Quorum lost"),

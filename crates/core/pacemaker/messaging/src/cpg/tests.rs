@@ -244,6 +244,7 @@ fn describe(event: &Event) -> String {
         }
         Event::Peer(_) => "peer".into(),
         Event::Quorum { quorate, members, .. } => format!("quorum {quorate} {}", members.len()),
+        Event::Idle(nodes) => format!("idle {}", nodes.len()),
         Event::Congested(many) => format!("congested {many}"),
         Event::StartFailed { why } => format!("refused: {why}"),
         Event::Lost { why } => format!("lost: {why}"),

@@ -106,6 +106,7 @@ impl Probe {
             Event::Quorum { quorate, members, .. } => {
                 self.print_line(&format!("quorum {quorate} {}", members.len()));
             }
+            Event::Idle(_) => {}
             Event::Congested(many) => self.print_line(&format!("congested {many}")),
             Event::StartFailed { why } => {
                 self.print_line(&format!("refused {why}"));
