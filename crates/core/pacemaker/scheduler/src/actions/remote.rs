@@ -135,6 +135,10 @@ impl RemoteOrderer<'_> {
                     self.order_after_start(remote, action, OrderingFlags::empty());
                 }
             }
+            // [SCHED-98] A demotion waits for a cancellation, and a stop can wait for that demotion.
+            Task::Cancel if state == ConnectionState::Alive && self.cluster.verdict.is_planned => {
+                self.order_before_stop(action, remote, OrderingFlags::empty());
+            }
             task => {
                 let probes = task == Task::Monitor;
                 if self.cluster.actions[action].is_recurring() {

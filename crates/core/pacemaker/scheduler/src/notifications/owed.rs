@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use pcmk_types::Task;
 use sansio::mutant;
+use sched_model::history::RscHistory;
 use sched_model::{ActionIdx, Cluster, NodeIdx, Role, RscFlags, RscIdx};
 
 use crate::common::graph_filter::belongs_in_graph;
@@ -128,6 +129,12 @@ fn subject_on(
     task: &Task,
 ) -> Option<RscIdx> {
     let mut instances = instances.iter().copied();
+    // A node can have several instances of a unique clone, and its history shows which one stopped.
+    let stops = instances.clone().filter(|_| *task == Task::Stop);
+    let stops = stops.filter_map(|rsc| Some((unique_stop_time(cluster, rsc, node)?, rsc)));
+    if let Some((_, rsc)) = stops.max() {
+        return Some(rsc);
+    }
     let Some(active) = instances.clone().find(|rsc| cluster[*rsc].running_on.contains(&node))
     else {
         // A stopped anonymous instance is not tied to a node, so any inactive instance can
@@ -146,6 +153,19 @@ fn subject_on(
     };
     let is_settled = cluster[active].pending_task.as_ref() != Some(task);
     (has_effect && is_settled).then_some(active)
+}
+
+/// When an instance of a unique clone was stopped on a node, unless it is active there again.
+fn unique_stop_time(cluster: &Cluster, rsc: RscIdx, node: NodeIdx) -> Option<i64> {
+    if !cluster.is_unique_clone(cluster.uber_parent(rsc)) || cluster[rsc].running_on.contains(&node)
+    {
+        return None;
+    }
+    (cluster.histories.for_resource(&cluster[node].name, &cluster[rsc].id))
+        .flat_map(RscHistory::entries)
+        .map(|entry| &cluster.histories[entry])
+        .filter(|entry| entry.task == Some(Task::Stop))
+        .find_map(|entry| entry.last_change)
 }
 
 fn collect_primitives(cluster: &Cluster, rsc: RscIdx, into: &mut Vec<RscIdx>) {

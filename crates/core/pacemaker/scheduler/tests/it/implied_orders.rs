@@ -151,12 +151,9 @@ fn the_monitor_of_the_stopped_role_ends_before_a_migration_begins() {
     assert_eq!([waits(""), waits(PLANNED)], [false, true]);
 }
 
-/// [SCHED-27] The cancellation on the remote node waits for its connection, which waits for the
-/// migration.
-#[test]
-fn a_replaced_migration_does_not_block_the_move_of_its_targets_connection() {
-    let history = monitored("stop", 17_000, 7);
-    let small = without_probes(2)
+/// `db` migrates to a remote node with this history, whose connection moves too.
+fn migrating_behind_a_move(small: TestCluster, history: &str) -> TestCluster {
+    small
         .resource(FAR)
         .primitive("db", &[("allow-migrate", "true")], STOPPED_MONITOR)
         .constraint(&(ban("db", "one") + &ban("db", "two") + &ban("far", "one")))
@@ -165,9 +162,22 @@ fn a_replaced_migration_does_not_block_the_move_of_its_targets_connection() {
         .status(&format!(
             "<node_state id='far' uname='far' remote_node='true' in_ccm='true'><lrm id='far'>\
              <lrm_resources>{history}</lrm_resources></lrm></node_state>{PLANNED}"
-        ));
+        ))
+}
+
+/// [SCHED-27] The probe on the remote node waits for its connection, which waits for the migration.
+#[test]
+fn a_replaced_migration_does_not_block_the_move_of_its_targets_connection() {
+    let small = migrating_behind_a_move(TestCluster::of(2), "");
     assert_sequence(&small, &["far_migrate_from_0", "db_start_0"]);
     assert!(does(&small, "db_start_0 far") && does(&small, "far_stop_0 one"));
+}
+
+/// [SCHED-98]
+#[test]
+fn a_cancellation_on_the_target_does_not_prevent_a_migration() {
+    let small = migrating_behind_a_move(without_probes(2), &monitored("stop", 17_000, 7));
+    assert_sequence(&small, &["db_migrate_from_0", "far_stop_0"]);
 }
 
 /// [SCHED-74]

@@ -1,6 +1,7 @@
 //! With an input from the planner, no recovery or stop waits for something that may never happen.
 
 use crate::cluster::{TestCluster, entry};
+use crate::orders::is_sequence;
 use crate::planned::{FAR, PLANNED, connection, location, without_probes};
 
 const DEVICE: &str = "<primitive id='power' class='stonith' type='fence_x'/>";
@@ -271,4 +272,28 @@ fn an_inactive_history_is_deleted_only_where_its_agent_differs() {
     let mut actions = small.actions();
     actions.retain(|action| action.contains("delete"));
     assert_eq!(actions, ["a_delete_0 two"]);
+}
+
+/// [SCHED-98]
+#[test]
+fn a_monitor_is_cancelled_before_its_connection_restarts() {
+    let monitor = "<lrm_rsc_op id='db_monitor_9000' operation_key='db_monitor_9000' \
+        operation='monitor' interval='9000' call-id='3' rc-code='0' op-status='0' \
+        last-rc-change='1699999020' transition-key='2:1:0:x' transition-magic='0:0;2:1:0:x'/>";
+    let history = entry("db", "start", 0).replace("</lrm_r", &format!("{monitor}</lrm_r"));
+    let small = |planner| {
+        let fixed = "><meta_attributes id='m'><nvpair id='v' name='allow-migrate' value='false'/>\
+                     </meta_attributes></primitive>";
+        without_probes(2)
+            .resource(&FAR.replace("/>", fixed))
+            .primitive("db", &[], "")
+            .constraint(&(location("db", "far", "100") + &location("far", "two", "100")))
+            .history(0, connection("far", "start", 0))
+            .status(&format!(
+                "<node_state id='far' uname='far' remote_node='true' in_ccm='true'><lrm id='far'>\
+                 <lrm_resources>{history}</lrm_resources></lrm></node_state>{planner}"
+            ))
+    };
+    assert!(is_sequence(&small(""), &["far_start_0", "db_monitor_9000"]));
+    assert!(is_sequence(&small(PLANNED), &["db_monitor_9000", "far_stop_0"]));
 }

@@ -417,6 +417,8 @@ const RARE_SITUATIONS: &[(u64, &str)] = &[
     (226_728, "a monitor raises a promotion score during a transition-delay"),
     (226_801, "[BASED-2] a node with a newer CIB waits to join during a start"),
     (228_698, "[SCHED-97] an unfencing aborts the restart of its changed device"),
+    (230_448, "[VQ-17] an old status is restored after a clean shutdown of Pacemaker"),
+    (230_815, "[CLAIM-10] a post-stop is owed for one of a node's unique instances"),
     (209_875, "[SCHED-56] a node is fenced while a cloned group starts"),
     (50_767_073_226, "the only other member runs no Pacemaker, so a fencing fails"),
     (50_767_073_531, "[CLAIM-10] a start outlives the executor and the controller"),
