@@ -13,6 +13,8 @@ use crate::{History, NodeState, Record, Times};
 
 /// In a scheduler input: the real time of an entry whose `last-rc-change` was advanced.
 pub const RECORDED_TIME: &str = "recorded-rc-change";
+/// [CLAIM-17] On a failed stop: whether the instance may still be promoted.
+pub const MAY_BE_PROMOTED: &str = "may-be-promoted";
 const CLAIM_ORIGIN: &str = "claim";
 const REFRESHED_CLAIM_ORIGIN: &str = "refreshed_claim";
 
@@ -33,6 +35,15 @@ pub struct ClaimEntry {
 impl<'a> Entry<'a> {
     /// The element's name.
     pub const ELEMENT: &'static str = "lrm_rsc_op";
+
+    /// [CLAIM-17] Whether this is the failed stop of an instance that was not demoted. An update
+    /// keeps the attribute, so it is valid only for a failure.
+    pub fn is_stop_without_demotion(self) -> bool {
+        self.task() == Task::Stop
+            && !self.is_pending()
+            && self.rc() != Some(ocf::OK)
+            && self.0.attr(MAY_BE_PROMOTED) == Some("true")
+    }
 
     /// The element as an entry, if it is one.
     pub fn of(element: NodeRef<'a>) -> Option<Self> {

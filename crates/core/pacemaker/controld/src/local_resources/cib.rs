@@ -93,6 +93,10 @@ impl LocalResources {
             metadata: metadata.flatten(),
             dc_feature_set: &self.controller_state.dc_feature_set,
             has_early_systole_dc: self.controller_state.has_early_systole_dc,
+            is_promoted: self
+                .claims
+                .get(&op.rsc)
+                .is_some_and(|it| it.role == claims::Role::Promoted),
         }
     }
 
@@ -116,6 +120,7 @@ impl LocalResources {
             metadata: None,
             dc_feature_set: &self.controller_state.dc_feature_set,
             has_early_systole_dc: self.controller_state.has_early_systole_dc,
+            is_promoted: false,
         };
         let writer = agent
             .map_or(without_metadata, |agent| self.entry_writer(agent, op, DIRECT_REPLY_ORIGIN));

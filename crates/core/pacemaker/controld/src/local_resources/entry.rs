@@ -1,7 +1,7 @@
 //! [LRM-4] Writes an action as a history entry, `<lrm_rsc_op>`.
 
 use agents::{Metadata, Parameter, Uniqueness};
-use cib_status::{Record, Times};
+use cib_status::{MAY_BE_PROMOTED, Record, Times};
 use ha_xml::{Escaping, NodeId};
 use pcmk_proto::xml::XmlBuilder;
 use pcmk_types::key::{
@@ -27,6 +27,8 @@ pub(crate) struct EntryWriter<'a> {
     pub(crate) dc_feature_set: &'a str,
     /// The DC is a Systole up to release 549456fe, which uses one escaping at every feature set.
     pub(crate) has_early_systole_dc: bool,
+    /// The resource's claim has the promoted role.
+    pub(crate) is_promoted: bool,
 }
 
 impl EntryWriter<'_> {
@@ -107,7 +109,13 @@ impl EntryWriter<'_> {
                 .map(|end| op.meta(end).filter(|_| migrates)),
             digest: Some(&escaped_operation_digest(all, self.escaping(op))),
         };
-        record.write(xml.document_mut(), history)
+        let entry = record.write(xml.document_mut(), history);
+        // [CLAIM-17] A failed stop replaces the entries of the promotion and of a failed demotion.
+        let is_of_promotable = op.meta("promoted_max").is_some();
+        if *task == Task::Stop && is_of_promotable && op.status.is_some() && op.exit != ocf::OK {
+            xml.set_on(entry, MAY_BE_PROMOTED, &self.is_promoted.to_string());
+        }
+        entry
     }
 
     /// The escaping with which the DC calculates digests. With another one, it would restart a
@@ -283,6 +291,7 @@ mod tests {
                 metadata: None,
                 dc_feature_set: "3.16.1",
                 has_early_systole_dc: options.has_early_systole_dc,
+                is_promoted: false,
             };
             let mut op = Op::default();
             op.parameters.insert("crm_feature_set".into(), "3.16.1".into());

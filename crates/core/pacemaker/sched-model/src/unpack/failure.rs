@@ -37,6 +37,11 @@ impl Cluster {
                 let top = self.uber_parent(rsc);
                 let bans_clone = self.verdict.is_planned && self.is_anonymous_clone(top);
                 self.add_score(if bans_clone { top } else { rsc }, op.node, -INFINITY);
+                // [CLAIM-17] The blocked instance counts for promoted-max.
+                let keeps_role = self.verdict.is_planned && strategy == OnFail::Block;
+                if keeps_role && self.histories[op.entry].is_stop_without_demotion() {
+                    (self[rsc].role, self[rsc].next_role) = (Role::Promoted, Role::Stopped);
+                }
             }
             Task::MigrateTo => self.unpack_migrate_to_failure(op),
             Task::MigrateFrom => self.unpack_migrate_from_failure(op),

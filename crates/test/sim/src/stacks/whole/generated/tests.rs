@@ -419,6 +419,7 @@ const RARE_SITUATIONS: &[(u64, &str)] = &[
     (228_698, "[SCHED-97] an unfencing aborts the restart of its changed device"),
     (230_448, "[VQ-17] an old status is restored after a clean shutdown of Pacemaker"),
     (230_815, "[CLAIM-10] a post-stop is owed for one of a node's unique instances"),
+    (233_182, "[CLAIM-17] a demotion and the stop after it fail without fencing"),
     (209_875, "[SCHED-56] a node is fenced while a cloned group starts"),
     (50_767_073_226, "the only other member runs no Pacemaker, so a fencing fails"),
     (50_767_073_531, "[CLAIM-10] a start outlives the executor and the controller"),
