@@ -16,6 +16,8 @@ mod runner;
 pub mod shape;
 #[cfg(test)]
 mod talks;
+#[cfg(test)]
+mod unfencing;
 
 use agents::fence::DeviceDefinition;
 use fenced::Engine;
