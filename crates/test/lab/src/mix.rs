@@ -17,6 +17,13 @@ pub struct Daemon {
     pub dependents: &'static [&'static str],
 }
 
+impl Daemon {
+    /// Whether pacemakerd starts this daemon.
+    pub(crate) fn is_subdaemon(&self) -> bool {
+        self.path.starts_with("/usr/lib/pacemaker/")
+    }
+}
+
 /// All daemons of a cluster node, in start order.
 pub const DAEMONS: &[Daemon] = &[
     Daemon { name: "corosync", path: "/usr/sbin/corosync", dependents: PACEMAKER_DAEMONS },

@@ -75,6 +75,15 @@ pub fn parent(pid: Pid) -> Option<Pid> {
     status_field(pid, "PPid")?.parse().ok()
 }
 
+/// Whether a process was forked and has not called `exec` since.
+pub fn is_fork(pid: Pid) -> bool {
+    const PF_FORKNOEXEC: u64 = 0x40;
+    let stat = fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();
+    // The flags are the seventh field after the name, which can contain any character.
+    let flags = stat.rsplit_once(')').and_then(|(_, fields)| fields.split_whitespace().nth(6));
+    flags.and_then(|flags| flags.parse::<u64>().ok()).is_some_and(|f| f & PF_FORKNOEXEC != 0)
+}
+
 /// Whether a process is PID 1 of a nested PID namespace.
 pub fn is_namespace_init(pid: Pid) -> bool {
     let ids = status_field(pid, "NSpid").unwrap_or_default();

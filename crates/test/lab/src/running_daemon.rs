@@ -120,10 +120,7 @@ pub(crate) fn daemons_of(leader: Pid) -> BTreeMap<String, Pid> {
     let named = |pid: Pid| {
         let exe = procs::exe(pid)?;
         let daemon = mix::daemon(exe.file_name()?.to_str()?)?;
-        // A child has its daemon's executable until it calls exec. Once the PIDs have wrapped
-        // around, it can also have the lower PID.
-        let is_child = procs::exe(procs::parent(pid)?) == Some(exe);
-        (!is_child).then(|| (daemon.name.to_owned(), pid))
+        (!is_child(daemon, pid)).then(|| (daemon.name.to_owned(), pid))
     };
     let mut found = BTreeMap::new();
     for (name, pid) in procs::in_namespace_of(leader).into_iter().filter_map(named) {
@@ -132,9 +129,46 @@ pub(crate) fn daemons_of(leader: Pid) -> BTreeMap<String, Pid> {
     found
 }
 
+/// Whether a process with a daemon's executable is only a child of that daemon.
+///
+/// A child can outlive a killed daemon, as the one in which upstream writes the CIB does, so its
+/// parent shows nothing then. Subdaemons are always executed directly. The other daemons may fork
+/// to detach themselves.
+fn is_child(daemon: &Daemon, pid: Pid) -> bool {
+    if daemon.is_subdaemon() {
+        return procs::is_fork(pid);
+    }
+    procs::parent(pid).is_none_or(|parent| procs::exe(parent) == procs::exe(pid))
+}
+
 #[cfg(test)]
 mod tests {
+    use std::io::{BufRead, BufReader};
+    use std::process::{Command, Stdio};
+
     use super::*;
+
+    #[test]
+    fn a_child_that_outlives_its_daemon_is_not_taken_for_the_daemon() {
+        let based = mix::daemon("pacemaker-based").unwrap();
+        // Both processes exit when the test closes their standard input.
+        let mut daemon = Command::new("sh")
+            .args(["-c", "exec 3<&0; read _ <&3 & echo $!; read _"])
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .spawn()
+            .unwrap();
+        let _input = daemon.stdin.take();
+        let mut line = String::new();
+        BufReader::new(daemon.stdout.take().unwrap()).read_line(&mut line).unwrap();
+        let child: Pid = line.trim().parse().unwrap();
+        assert!(!is_child(based, Pid::try_from(daemon.id()).unwrap()));
+
+        daemon.kill().unwrap();
+        daemon.wait().unwrap();
+        assert!(procs::exe(child).is_some());
+        assert!(is_child(based, child));
+    }
 
     #[test]
     fn a_report_from_a_guest_is_read_back_unchanged() {
