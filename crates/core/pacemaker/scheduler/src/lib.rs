@@ -60,6 +60,8 @@ pub const MUTANTS: &[&str] = &[
     "CLAIM-6/weaken",
     "CLAIM-10/remove",
     "CLAIM-10/weaken",
+    "CLAIM-17/remove",
+    "CLAIM-17/weaken",
     "SCHED-15/remove",
     "SCHED-15/weaken",
     "SCHED-16/remove",

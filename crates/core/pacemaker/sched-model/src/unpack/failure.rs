@@ -2,6 +2,7 @@
 
 use pcmk_types::score::INFINITY;
 use pcmk_types::{Task, ocf};
+use sansio::mutant;
 
 use super::history_entry::RecordedOp;
 use crate::cluster::Cluster;
@@ -37,9 +38,7 @@ impl Cluster {
                 let top = self.uber_parent(rsc);
                 let bans_clone = self.verdict.is_planned && self.is_anonymous_clone(top);
                 self.add_score(if bans_clone { top } else { rsc }, op.node, -INFINITY);
-                // [CLAIM-17] The blocked instance counts for promoted-max.
-                let keeps_role = self.verdict.is_planned && strategy == OnFail::Block;
-                if keeps_role && self.histories[op.entry].is_stop_without_demotion() {
+                if strategy == OnFail::Block && self.stays_promoted(op) {
                     (self[rsc].role, self[rsc].next_role) = (Role::Promoted, Role::Stopped);
                 }
             }
@@ -75,6 +74,14 @@ impl Cluster {
             }
             self.ban_everywhere(rsc);
         }
+    }
+
+    /// [CLAIM-17] Whether an instance that a failed stop has blocked counts for `promoted-max`.
+    fn stays_promoted(&self, stop: &RecordedOp) -> bool {
+        self.verdict.is_planned
+            && self.histories[stop.entry].is_stop_without_demotion()
+            && !mutant::active("CLAIM-17/remove")
+            && !(mutant::active("CLAIM-17/weaken") && self.options.fencing_enabled)
     }
 
     fn log_unexpected_result(&self, op: &RecordedOp) {

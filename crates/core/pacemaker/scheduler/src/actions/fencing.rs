@@ -243,11 +243,22 @@ impl FencingScheduler<'_> {
         }
     }
 
+    /// [SCHED-99] Whether a resource that does not require fencing is known to keep running on the
+    /// target, because that node is not lost. The fencing may need a device or a connection to move.
+    fn keeps_running_until_fenced(&self, rsc: RscIdx, target: NodeIdx) -> bool {
+        let resource = &self.cluster[rsc];
+        self.cluster.verdict.is_planned
+            && self.cluster[target].online
+            && !resource.is(RscFlags::FENCE_DEVICE)
+            && !resource.is_remote_connection
+    }
+
     /// Turns the stops and demotions on the target into pseudo-actions, because fencing implies
     /// them.
     fn order_stops_after(&mut self, rsc: RscIdx, fencing: ActionIdx, target: NodeIdx) {
-        let implied =
-            self.cluster[rsc].is(RscFlags::NEEDS_FENCING) || self.cluster.is_guest(target);
+        let implied = self.cluster[rsc].is(RscFlags::NEEDS_FENCING)
+            || self.cluster.is_guest(target)
+            || self.keeps_running_until_fenced(rsc, target);
         let stops = self.cluster.actions_for(rsc, &Task::Stop, Some(target));
         let top = self.cluster.uber_parent(rsc);
         let of_parent = if !stops.is_empty() && implied {

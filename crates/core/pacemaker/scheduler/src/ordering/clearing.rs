@@ -5,7 +5,8 @@ use sansio::mutant;
 use sched_model::{Cluster, OrderingFlags, RscFlags};
 
 /// Orders each clearing of a fail count after the resource's stops on that node. Otherwise an abort
-/// between the two actions would leave a failed resource that seems healthy.
+/// between the two actions would leave a failed resource that seems healthy. So would a clearing
+/// that runs although the stop is blocked.
 ///
 /// A removed resource is exempt because it stops anyway, and a remote connection because its start
 /// waits for the clearing.
@@ -23,8 +24,11 @@ pub(super) fn order_clearing_after_stops(cluster: &mut Cluster) {
             action.task == Task::ClearFailcount && !is_exempt
         });
         let Some((rsc, node)) = rsc.zip(action.node) else { continue };
+        let needs_stop = cluster[rsc].flags.contains(RscFlags::FAILED | RscFlags::MANAGED);
         for stop in cluster.actions_on(rsc, &Task::Stop, node) {
-            cluster.actions.order(stop, clear, OrderingFlags::ORDERED);
+            let mut relation = OrderingFlags::ORDERED;
+            relation.set(OrderingFlags::UNRUNNABLE_FIRST_BLOCKS, needs_stop);
+            cluster.actions.order(stop, clear, relation);
         }
     }
 }

@@ -159,3 +159,22 @@ fn an_instance_on_a_connected_remote_node_is_not_replaced_without_fencing() {
     };
     assert_eq!([starts(""), starts(PLANNED)], [true, false]);
 }
+
+/// [SCHED-46]
+#[test]
+fn a_blocked_stop_keeps_the_failure_of_a_changed_resource() {
+    let clears = |top_stop_rc, status| {
+        let failure = "<lrm_rsc_op id='base_last_failure_0' operation_key='base_monitor_9000' \
+            operation='monitor' interval='9000' call-id='3' rc-code='1' op-status='0' \
+            op-digest='former' transition-key='2:1:0:x' transition-magic='0:1;2:1:0:x'/>";
+        let small = without_probes(1)
+            .primitive("base", &[], "")
+            .primitive("top", &[], "")
+            .constraint("<rsc_order id='o' first='base' then='top'/>")
+            .history(0, entry("base", "start", 0).replace("</lrm_r", &format!("{failure}</lrm_r")))
+            .attribute(0, "fail-count-base#monitor_9000", "1")
+            .ran(0, "top", "stop", top_stop_rc);
+        small.status(status).actions().iter().any(|it| it.starts_with("base_clear_failcount"))
+    };
+    assert_eq!([clears(1, ""), clears(1, PLANNED), clears(0, PLANNED)], [true, false, true]);
+}

@@ -6,10 +6,11 @@ use pcmk_types::Task;
 
 use crate::cluster::{LOST, TestCluster, entry, primitive};
 use crate::orders::assert_sequence;
-use crate::planned::collective;
+use crate::planned::{PLANNED, collective, without_probes};
 
 #[cfg(debug_assertions)]
-pub(crate) const RULES: [fn(); 4] = [
+pub(crate) const RULES: [fn(); 5] = [
+    a_blocked_instance_that_was_not_demoted_prevents_a_promotion,
     an_action_that_would_wait_forever_is_left_out,
     a_claimed_resource_is_probed_and_not_started_elsewhere,
     a_claim_does_not_disturb_a_running_instance,
@@ -203,4 +204,26 @@ fn a_start_that_waits_for_a_members_probe_is_listed_as_held() {
     let plan = small.resource(device).status("<planner/>").plan();
     let held = plan.held().map(|(rsc, hold)| (&*plan[rsc].id, &*hold.remedy));
     assert!(Vec::from_iter(held).contains(&("db", "Start Pacemaker on two, or fence that node.")));
+}
+
+/// [CLAIM-17]
+#[test]
+fn a_blocked_instance_that_was_not_demoted_prevents_a_promotion() {
+    let promotes = |has_fencing: bool, may_be_promoted: &str| {
+        let attribute = format!("may-be-promoted='{may_be_promoted}' interval=");
+        let stop = "<operations><op id='s' name='stop' interval='0' on-fail='block'/></operations>";
+        let db = primitive("db", &[], if has_fencing { stop } else { "" });
+        let small = without_probes(2)
+            .resource(&collective("clone", "dbs", &[("promotable", "true")], &db))
+            .resource("<primitive id='power' class='stonith' type='fence_x'/>")
+            .history(0, entry("db", "stop", 1).replace("interval=", &attribute))
+            .ran(1, "db", "start", 0)
+            .attribute(1, "master-db", "INFINITY")
+            .status(PLANNED);
+        let small = if has_fencing { small.fencing() } else { small };
+        small.actions().contains(&"db_promote_0 two".to_owned())
+    };
+    for has_fencing in [false, true] {
+        assert_eq!(["false", "true"].map(|it| promotes(has_fencing, it)), [true, false]);
+    }
 }

@@ -194,3 +194,29 @@ fn a_restart_behind_a_clone_that_keeps_running_waits_too() {
     let cluster = (0..3).fold(cluster, |cluster, node| cluster.ran(node, "proxy", "start", 0));
     assert!(stop_waits(&cluster.status(PLANNED), "app"));
 }
+
+/// [SCHED-99]
+#[test]
+fn a_resource_that_needs_no_fencing_waits_for_that_of_a_node_that_is_not_lost() {
+    let failed_stop = |planner| {
+        TestCluster::of(2)
+            .fencing()
+            .option("enable-startup-probes", "false")
+            .resource("<primitive id='power' class='stonith' type='fence_dummy'/>")
+            .primitive("db", &[], "")
+            .primitive("ip", &[("requires", "nothing")], "")
+            .ran(1, "power", "start", 0)
+            .ran(1, "db", "stop", 1)
+            .ran(1, "ip", "start", 0)
+            .status(planner)
+    };
+    let waits = |cluster: &TestCluster, rsc| {
+        let start = format!("{rsc}_start_0");
+        assert!(cluster.actions().contains(&format!("{start} one")));
+        is_sequence(cluster, &["stonith-two-reboot", &start])
+    };
+    assert!(!waits(&failed_stop(""), "ip"));
+    assert!(waits(&failed_stop(PLANNED), "ip"));
+    assert!(!waits(&failed_stop(PLANNED), "power"));
+    assert!(!waits(&failed_stop(PLANNED).state(1, LOST), "ip"));
+}

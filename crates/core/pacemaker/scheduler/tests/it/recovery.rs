@@ -1,8 +1,8 @@
 //! With an input from the planner, no recovery or stop waits for something that may never happen.
 
-use crate::cluster::{TestCluster, entry, primitive};
+use crate::cluster::{TestCluster, entry};
 use crate::orders::is_sequence;
-use crate::planned::{FAR, PLANNED, collective, connection, location, without_probes};
+use crate::planned::{FAR, PLANNED, connection, location, without_probes};
 
 const DEVICE: &str = "<primitive id='power' class='stonith' type='fence_x'/>";
 
@@ -296,22 +296,4 @@ fn a_monitor_is_cancelled_before_its_connection_restarts() {
     };
     assert!(is_sequence(&small(""), &["far_start_0", "db_monitor_9000"]));
     assert!(is_sequence(&small(PLANNED), &["db_monitor_9000", "far_stop_0"]));
-}
-
-/// [CLAIM-17]
-#[test]
-fn a_blocked_instance_that_was_not_demoted_prevents_a_promotion() {
-    let promotes = |may_be_promoted: &str| {
-        let attribute = format!("may-be-promoted='{may_be_promoted}' interval=");
-        let clone =
-            collective("clone", "dbs", &[("promotable", "true")], &primitive("db", &[], ""));
-        let small = without_probes(2)
-            .resource(&clone)
-            .history(0, entry("db", "stop", 1).replace("interval=", &attribute))
-            .ran(1, "db", "start", 0)
-            .attribute(1, "master-db", "INFINITY")
-            .status(PLANNED);
-        small.actions().contains(&"db_promote_0 two".to_owned())
-    };
-    assert_eq!(["false", "true"].map(promotes), [true, false]);
 }

@@ -4,7 +4,8 @@ use ha_xml::Document;
 use sched_model::Cluster;
 use scheduler::{Plan, ScoreLogOptions, Summary};
 
-use crate::cluster::{LOST, TestCluster, primitive, view};
+use crate::cluster::{LOST, TestCluster, entry, primitive, view};
+use crate::planned::{collective, without_probes};
 
 const DEVICE: &str = r#"<primitive id="f" class="stonith" type="fence_x"/>"#;
 const DISABLED: &[(&str, &str)] = &[("target-role", "Stopped")];
@@ -466,4 +467,31 @@ fn a_colocation_that_prevents_every_promotion_has_a_next_step() {
         text[0].contains("will not be promoted") && text.last().unwrap() != NO_ACTION,
         "{text:?}"
     );
+}
+
+#[test]
+fn a_promotion_against_the_scores_is_not_called_the_best() {
+    let meta = [
+        ("promotable", "true"),
+        ("globally-unique", "true"),
+        ("clone-max", "4"),
+        ("clone-node-max", "2"),
+        ("promoted-max", "2"),
+    ];
+    let ran = |id, task| entry(id, task, 0).replace("id=\"db\"", &format!("id='{id}'"));
+    let small = without_probes(2)
+        .resource(&collective(
+            "clone",
+            "dbs",
+            &meta,
+            &primitive("db", &[("resource-stickiness", "1")], ""),
+        ))
+        .history(0, [ran("db:0", "promote"), ran("db:1", "start")].concat())
+        .history(1, [ran("db:2", "promote"), ran("db:3", "start")].concat())
+        .attribute(0, "master-db:0", "30")
+        .attribute(0, "master-db:1", "20")
+        .attribute(1, "master-db:2", "10");
+    let answer = |instance| text(&small, instance).remove(0);
+    assert!(answer("db:2").contains("is not the best"), "{}", answer("db:2"));
+    assert!(answer("db:1").contains("despite its total promotion score"), "{}", answer("db:1"));
 }
