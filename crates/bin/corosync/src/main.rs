@@ -5,10 +5,10 @@
 //! or administrators depend on them.
 
 mod arguments;
-mod boot;
 mod config_files;
 mod exit;
 mod host_info;
+mod idle;
 mod knet_keys;
 mod logs;
 mod process;
@@ -169,14 +169,14 @@ fn run(
     let (mut warnings, notices) = (config.warnings.clone(), config.notices.clone());
     warnings.extend((!process.realtime.lock_memory).then(|| MEMORY_NOT_LOCKED.to_owned()));
     let node = config.local.node;
-    host::run(process, move |now, handle| {
+    let build_core = move |now: sansio::Now, handle: &host::Handle| {
         logs::log_startup(&handle.logs, &warnings, &notices);
         let stored = |name: &str| state_file::read(&state.join(name));
         let setup = Setup {
             source,
             stored_ring_id: stored(&membership::ring_id_file(node))?,
             stored_votes: stored(membership::VOTES_FILE)?,
-            has_run_no_resource_manager: boot::has_run_no_resource_manager(Path::new("/")),
+            is_idle: idle::is_idle_at_start(Path::new("/")),
             votes_on_reload: true,
             cluster_uid: protection::cluster_uid(),
             datagram_overhead,
@@ -184,7 +184,12 @@ fn run(
         };
         let recorded = setup.encode();
         let core = Membership::new(now, setup)?;
-        Ok(InitialCore { core, setup: recorded })
+        Ok::<_, host::BoxError>(InitialCore { core, setup: recorded })
+    };
+    host::run_with_exit_hook(process, build_core, |core| {
+        if core.services().is_idle() {
+            idle::record_at_exit(Path::new("/"));
+        }
     })
 }
 

@@ -104,7 +104,7 @@ pub(crate) struct InputSources<R> {
 impl<D: Daemon> EventLoop<D> {
     /// Runs until the core exits, or until a second stop signal forces an exit. Returns the exit
     /// status.
-    pub(crate) async fn run(mut self, started_at: Now) -> u8 {
+    pub(crate) async fn run(mut self, started_at: Now, on_exit: impl FnOnce(&D)) -> u8 {
         if let Some(recorder) = &mut self.recorder {
             recorder.process_start(started_at, &self.core);
         }
@@ -125,6 +125,7 @@ impl<D: Daemon> EventLoop<D> {
             }
             self.wait().await;
         }
+        on_exit(&self.core);
         self.shut_down().await
     }
 

@@ -58,7 +58,7 @@ pub use ipc::{Filtered, RequestFilter, Service};
 pub use net::{BindLink, Network};
 pub use persist::replace as replace_durably;
 pub use protection::Protection;
-pub use startup::{Handle, InitialCore, log_before_start, run};
+pub use startup::{Handle, InitialCore, log_before_start, run, run_with_exit_hook};
 pub use streams::StreamSettings;
 pub use sys::forbid_fragmentation;
 pub use units::UnitHandler;

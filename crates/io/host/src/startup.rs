@@ -69,8 +69,18 @@ impl Handle {
 /// `build_core` is called after privileges have been dropped and logging has started. The time that
 /// it receives is the first that the core sees.
 pub fn run<D: Daemon>(
+    config: Config,
+    build_core: impl FnOnce(Now, &Handle) -> Result<InitialCore<D>, BoxError>,
+) -> ExitCode {
+    run_with_exit_hook(config, build_core, |_| {})
+}
+
+/// As [`run`], and passes the core to `on_exit` after its last input. The process still holds its
+/// PID file then.
+pub fn run_with_exit_hook<D: Daemon>(
     mut config: Config,
     build_core: impl FnOnce(Now, &Handle) -> Result<InitialCore<D>, BoxError>,
+    on_exit: impl FnOnce(&D),
 ) -> ExitCode {
     let process = match DaemonProcess::set_up(&config) {
         Ok(process) => process,
@@ -79,7 +89,7 @@ pub fn run<D: Daemon>(
             return error.exit_code(config.exit_codes);
         }
     };
-    let code = process.run_event_loop(&mut config, build_core).unwrap_or_else(|error| {
+    let code = process.run_event_loop(&mut config, build_core, on_exit).unwrap_or_else(|error| {
         tracing::error!(target: LOG_TARGET, "{error}");
         error.exit_code(config.exit_codes)
     });
@@ -185,6 +195,7 @@ impl DaemonProcess {
         &self,
         config: &mut Config,
         build_core: impl FnOnce(Now, &Handle) -> Result<InitialCore<D>, BoxError>,
+        on_exit: impl FnOnce(&D),
     ) -> Result<ExitCode, StartError> {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
         let _context = runtime.enter();
@@ -245,7 +256,7 @@ impl DaemonProcess {
         };
         // The services are open now, so no other instance of this daemon is writing the journal.
         config.journal.take().map(|it| journal::start(it, &config.daemon, now.wall)).transpose()?;
-        Ok(finish_journal(&config.daemon, runtime.block_on(event_loop.run(now))))
+        Ok(finish_journal(&config.daemon, runtime.block_on(event_loop.run(now, on_exit))))
     }
 
     fn start_recorder(

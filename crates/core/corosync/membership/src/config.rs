@@ -17,9 +17,9 @@ pub struct Setup {
     pub stored_ring_id: Option<Vec<u8>>,
     /// The contents of [`services::votequorum::TRACKING_FILE`], if it exists.
     pub stored_votes: Option<Vec<u8>>,
-    /// Whether Pacemaker has certainly not run on this node since it booted, so that it cannot have
-    /// left resources active (VQ-17).
-    pub has_run_no_resource_manager: bool,
+    /// Whether Pacemaker has certainly not run on this node since it booted or shut down cleanly, so
+    /// that it cannot have left resources active (VQ-17).
+    pub is_idle: bool,
     /// Whether this node takes part in the members' vote on applying a reloaded corosync.conf
     /// (CONF-22). The daemon always does; this is false when an older recording is replayed.
     pub votes_on_reload: bool,
@@ -50,7 +50,7 @@ impl Setup {
             w.u8(stored.is_some().into()).blob(stored.as_deref().unwrap_or_default());
         }
         // The recordings of earlier releases end here.
-        w.u8(self.has_run_no_resource_manager.into()).u8(self.votes_on_reload.into());
+        w.u8(self.is_idle.into()).u8(self.votes_on_reload.into());
         if let Some(uid) = self.cluster_uid {
             w.u32(uid);
         }
@@ -70,7 +70,7 @@ impl Setup {
             Ok(exists.then_some(bytes))
         };
         let (stored_ring_id, stored_votes) = (stored()?, stored()?);
-        let has_run_no_resource_manager = r.u8("a flag").is_ok_and(|flag| flag != 0);
+        let is_idle = r.u8("a flag").is_ok_and(|flag| flag != 0);
         let votes_on_reload = r.u8("a flag").is_ok_and(|flag| flag != 0);
         let cluster_uid = r.u32("a user ID").ok();
         r.end()?;
@@ -78,7 +78,7 @@ impl Setup {
             source,
             stored_ring_id,
             stored_votes,
-            has_run_no_resource_manager,
+            is_idle,
             votes_on_reload,
             cluster_uid,
             datagram_overhead,

@@ -94,7 +94,7 @@ impl Membership {
         let services = services::Config {
             votequorum: translate::votequorum_config(&config),
             tracked_votes: setup.stored_votes,
-            has_run_no_resource_manager: setup.has_run_no_resource_manager,
+            is_idle: setup.is_idle,
             member_addresses: translate::address_texts(&config),
         };
         let services = Services::new(me, services).map_err(StartError::Quorum)?;

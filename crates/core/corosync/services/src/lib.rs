@@ -57,8 +57,8 @@ pub struct Config {
     pub votequorum: Option<crate::votequorum::Config>,
     /// The content of [`votequorum::TRACKING_FILE`], if it exists.
     pub tracked_votes: Option<Vec<u8>>,
-    /// Whether Pacemaker has not run on this node since it booted.
-    pub has_run_no_resource_manager: bool,
+    /// Whether this node is idle at the start (VQ-17).
+    pub is_idle: bool,
     /// The value of `runtime.members.N.ip` for each node.
     pub member_addresses: BTreeMap<Node, String>,
 }
@@ -95,8 +95,7 @@ impl Services {
         let tracked = config.tracked_votes.as_deref();
         let mut votequorum =
             config.votequorum.map(|options| VoteQuorum::new(me, options, tracked)).transpose()?;
-        if let Some(votequorum) = votequorum.as_mut().filter(|_| config.has_run_no_resource_manager)
-        {
+        if let Some(votequorum) = votequorum.as_mut().filter(|_| config.is_idle) {
             votequorum.mark_idle(me);
         }
         let mut local_services = vec![Service::CMAP, Service::CPG, Service::QUORUM];
@@ -152,6 +151,11 @@ impl Services {
 
     pub fn is_quorate(&self) -> bool {
         self.quorum.is_quorate()
+    }
+
+    /// [VQ-17] Whether this node has no resource manager, and runs no resources.
+    pub fn is_idle(&self) -> bool {
+        self.votequorum.as_ref().is_some_and(|it| it.idle_nodes().contains(&self.me))
     }
 
     /// Whether a synchronization is in progress, or no ring has formed yet.

@@ -73,7 +73,7 @@ pub(super) fn setup(node: u8, conf: &[u8]) -> Setup {
         source: ConfigSource { files, host, keys_differ: false, key_fingerprint: 0 },
         stored_ring_id: None,
         stored_votes: None,
-        has_run_no_resource_manager: false,
+        is_idle: false,
         votes_on_reload: true,
         cluster_uid: Some(189),
         datagram_overhead: 0,

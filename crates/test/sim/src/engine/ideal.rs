@@ -62,7 +62,7 @@ impl IdealDaemon {
         let services = services::Config {
             votequorum: votes,
             tracked_votes,
-            has_run_no_resource_manager: setup.has_run_no_resource_manager,
+            is_idle: setup.is_idle,
             ..services::Config::default()
         };
         let mut store = Store::new();
@@ -90,6 +90,10 @@ impl IdealDaemon {
     /// The configuration, once after the start and once after each reload.
     pub(crate) fn take_new_config(&mut self) -> Option<&Config> {
         std::mem::take(&mut self.is_reconfigured).then_some(&self.config)
+    }
+
+    pub(crate) fn is_idle(&self) -> bool {
+        self.services.is_idle()
     }
 
     /// The messages that may be sent on `ring` now, if there are any.

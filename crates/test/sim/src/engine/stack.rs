@@ -57,8 +57,9 @@ pub struct BootContext<'a> {
     pub shadow: bool,
     /// Whether it replaces a daemon that exited while the node's cluster software was running.
     pub is_respawn: bool,
-    /// Whether no daemon has used its runtime directory since the node was powered on.
-    pub is_runtime_empty: bool,
+    /// [VQ-17] Whether no daemon has used its runtime directory since the node was powered on, or
+    /// none has started since Corosync exited on an idle node.
+    pub is_idle: bool,
 }
 
 /// What a child process that a daemon spawns does in the simulation.

@@ -34,7 +34,7 @@ fn reading(text: &str) -> ConfigSource {
 
 fn setup(text: &str) -> Setup {
     Setup {
-        has_run_no_resource_manager: false,
+        is_idle: false,
         votes_on_reload: true,
         cluster_uid: None,
         source: reading(text),

@@ -5,10 +5,11 @@
 
 use crate::cpg::Process;
 use corosync_proto::cpg::GroupName;
+use corosync_proto::quorum::{Notification, Request, TrackFlags};
 use corosync_proto::{Layout, Service};
 use sansio::Rng;
 use sansio::cluster::Node;
-use sansio::edge::Conn;
+use sansio::edge::{Conn, Frame};
 
 use super::equal;
 use super::model::Model;
@@ -388,4 +389,28 @@ fn a_node_is_idle_until_its_controller_joins() {
     assert_eq!(idle(&mut model), [0, 0, 0]);
     model.become_rings(&[&[1, 2, 3]]);
     assert_eq!(idle(&mut model), [0, 0, 0]);
+}
+
+/// [VQ-17]
+#[test]
+fn only_a_client_that_asks_is_notified_of_a_clean_shutdown() {
+    let mut model = Model::new(2, equal(2));
+    model.become_rings(&[&[1, 2]]);
+    for (conn, extra) in [(1, TrackFlags::IDLE_NODES), (2, TrackFlags::CHANGES)] {
+        let Frame { id, body, .. } = Request::TrackStart(TrackFlags::CHANGES | extra).encode();
+        model.connect(1, conn, Service::QUORUM);
+        model.request(1, conn, id, body);
+        assert_eq!(model.events(1, conn).len(), 1, "the current view");
+    }
+    join(&mut model, 2, 7, 20, "crmd\0");
+    join(&mut model, 2, 8, 20, "systole-idle\0");
+    model.settle();
+    assert_eq!(model.events(1, 1), [], "the controller is still in its group");
+
+    model.input(2, Input::Closed(Conn(7)));
+    model.settle();
+    let idle = |frame: Frame| Notification::decode_strict(&frame.body).unwrap().idle;
+    assert_eq!(Vec::from_iter(model.events(1, 1).into_iter().map(idle)), [Some(vec![Node(2)])]);
+    assert_eq!(model.events(1, 2), []);
+    assert_eq!([1, 2].map(|node| model.services(node).is_idle()), [false, true]);
 }

@@ -9,6 +9,7 @@ use sansio::{Rng, Wall};
 use super::*;
 use corosync_proto::Layout;
 use corosync_proto::cpg::MAX_FRAGMENT_LEN;
+use corosync_proto::quorum::Notification;
 use sansio::edge::Channel;
 
 // The message IDs of Corosync's `ipc_*.h`.
@@ -508,6 +509,11 @@ fn quorum_is_asked_for_once_the_group_is_joined() {
     mock.event(3, QUORUM_NOTIFICATION, view(&[1, 2], 1));
     assert_eq!(without_peers(mock.logged()), ["n1 member", "n2 member", "quorum true 2"]);
     assert!(mock.cluster.is_quorate());
+    // [VQ-17] The same view with an idle member changes no membership.
+    let (members, idle) = (vec![Node(1), Node(2)], Some(vec![Node(2)]));
+    let repeated = Notification { quorate: true, ring_seq: 8, members, idle };
+    mock.event(3, QUORUM_NOTIFICATION, repeated.encode().body);
+    assert_eq!(mock.logged(), ["idle 1"]);
     mock.input(edge::Input::Closed { conn: Conn(3), why: "hung up".into() });
     assert_eq!(
         mock.logged(),

@@ -40,6 +40,8 @@ pub(super) struct NodeState {
     pub(super) local_slow_ns: u64,
     /// The last number given to a daemon incarnation or an agent process.
     pub(super) last_process_id: u64,
+    /// Whether Corosync has exited on an idle node, and no daemon has started since.
+    pub(super) was_left_idle: bool,
     pub(super) slots: Vec<Slot>,
     pub(super) agents: BTreeMap<u64, Agent>,
     /// The queue of agent calls for each resource, of which the first is running. An agent locks
@@ -139,6 +141,7 @@ impl NodeState {
             disk: Disk::default(),
             local_slow_ns: 0,
             last_process_id: 0,
+            was_left_idle: false,
             slots: std::iter::repeat_with(Slot::default).take(slots).collect(),
             agents: BTreeMap::new(),
             calls: BTreeMap::new(),

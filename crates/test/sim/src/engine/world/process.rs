@@ -150,6 +150,7 @@ impl World {
                 if code == 0 {
                     self.leave_ring(pid, machine);
                 }
+                self.node(pid.node).was_left_idle |= is_idle_corosync(machine);
                 self.ended(pid);
                 return false;
             }
@@ -188,6 +189,7 @@ impl World {
         let state = self.node(node);
         state.last_process_id += 1;
         let life = state.last_process_id;
+        let was_left_idle = std::mem::take(&mut state.was_left_idle);
         let (now, is_respawn) = (state.clock.now(at), state.slots[index].awaits_respawn);
         let disk = &self.nodes[&node].disk;
         let read = |name: &str| disk.read(index, name).map(<[u8]>::to_vec);
@@ -202,7 +204,7 @@ impl World {
             configuration,
             shadow,
             is_respawn,
-            is_runtime_empty: disk.is_runtime_empty(),
+            is_idle: was_left_idle || disk.is_runtime_empty(),
         };
         let machine = self.stack.boot(index, &boot);
         if self.stack.daemons()[index].datagrams {
@@ -402,4 +404,11 @@ impl std::fmt::Display for TraceLocation {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(f, "{} {}", self.node, self.daemon)
     }
+}
+
+/// [VQ-17] Whether a daemon is a Corosync that reports its own node as idle.
+fn is_idle_corosync(machine: &mut dyn Machine) -> bool {
+    let real = machine.any_core().and_then(|core| core.downcast_ref::<membership::Membership>());
+    real.is_some_and(|it| it.services().is_idle())
+        || machine.as_ideal().is_some_and(|it| it.is_idle())
 }

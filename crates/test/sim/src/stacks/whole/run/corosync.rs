@@ -64,7 +64,7 @@ impl CorosyncConf {
             source: self.read(boot.node).expect("the steps start and reload validate the file"),
             stored_ring_id: (boot.read)(&membership::ring_id_file(boot.node)),
             stored_votes: (boot.read)(membership::VOTES_FILE),
-            has_run_no_resource_manager: boot.is_runtime_empty,
+            is_idle: boot.is_idle,
             votes_on_reload: true,
             cluster_uid: None,
             datagram_overhead: 0,
