@@ -200,6 +200,21 @@ fn unfencing_needs_a_device_for_the_node() {
 }
 
 #[test]
+fn a_failed_unfencing_fails_again() {
+    let scratch = Scratch::new("plan-locked-out");
+    let device = r#"s|<instance_attributes id="pdu-params">|<meta_attributes id="u"><nvpair id="u1" name="provides" value="unfencing"/></meta_attributes>&|"#;
+    let with_attribute = |name: &str| {
+        let pair = format!(r#"<nvpair id="t1" name="{name}" value="true"/>"#);
+        let set = format!(r#"<instance_attributes id="t">{pair}</instance_attributes>"#);
+        let state = format!(r#"<transient_attributes id="2">{set}</transient_attributes>"#);
+        format!(r#"{device}; /<node_state id="2"/s|/>|>{state}</node_state>|"#)
+    };
+    assert_plan(&scratch, [&with_attribute("other"), "", "--standby n1"], 1, &["n2"]);
+    let parts = ["Would stay down: db", "The last attempt to unfence n2 failed"];
+    assert_plan(&scratch, [&with_attribute("#unfencing-failed"), "", "--standby n1"], 2, &parts);
+}
+
+#[test]
 fn each_host_tries_to_reach_a_dead_remote_node() {
     let remote = concat!(
         r#"s|</resources>|<primitive id="far" class="ocf" provider="pacemaker" type="remote"/>&|; "#,

@@ -9,7 +9,7 @@ use scheduler::Plan;
 
 use super::environment::Environment;
 use super::reasons::ChangedParameters;
-use super::simulation::{Simulation, TRANSITIONS_MAX, watching_monitor};
+use super::simulation::{Simulation, TRANSITIONS_MAX, has_failed_unfencing, watching_monitor};
 use super::{HostLoss, Request, list, primitives, section};
 
 /// A finished simulation, and the states at its two ends.
@@ -78,6 +78,11 @@ impl Caveats<'_> {
                 all.push(format!(
                     "{name} would not be fenced, because {}. {}",
                     hold.reason, hold.remedy
+                ));
+            } else if end[node].online && has_failed_unfencing(end, node) {
+                all.push(format!(
+                    "The last attempt to unfence {name} failed, so resources that require \
+                     unfencing would not start there."
                 ));
             }
         }

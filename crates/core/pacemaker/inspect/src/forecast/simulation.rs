@@ -4,7 +4,7 @@ mod resets;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use cib_status::Entry;
+use cib_status::{Entry, UNFENCING_FAILED};
 use ha_xml::Document;
 use pcmk_types::Task;
 use planner::simulation::{SimulatedCib, SimulationError};
@@ -312,7 +312,10 @@ impl<'a> Simulation<'a> {
         let can_succeed = |action: &Action| match (fence_target(action), &action.header.node) {
             _ if aborted.contains(&action.header.id) || is_undone(action) => false,
             _ if started_connection(plan, action).is_some_and(|id| down.contains(id)) => false,
-            (_, Some(node)) if is_unfencing(action) => device_targets.contains(&*node.name),
+            (_, Some(node)) if is_unfencing(action) => {
+                device_targets.contains(&*node.name)
+                    && !plan.node_named(&node.name).is_some_and(|it| has_failed_unfencing(plan, it))
+            }
             (Some(target), _) => !unfenced.contains(target),
             (None, Some(node)) if action.header.kind == ActionKind::Resource => {
                 !down.contains(&*node.name)
@@ -451,6 +454,11 @@ fn is_fencing(action: &Action) -> bool {
 
 pub(super) fn is_unfencing(action: &Action) -> bool {
     action.header.operation == Task::Stonith && !is_fencing(action)
+}
+
+/// [CTRL-84] Whether the last unfencing of a node has failed. The next one is assumed to fail too.
+pub(super) fn has_failed_unfencing(cluster: &Cluster, node: NodeIdx) -> bool {
+    cluster.options.unfencing_enabled && cluster.own_attr(node, UNFENCING_FAILED).is_some()
 }
 
 /// The node for which an action needs a fence device. A guest is fenced by a pseudo-action.
