@@ -228,6 +228,27 @@ fn each_host_tries_to_reach_a_dead_remote_node() {
 }
 
 #[test]
+fn a_fenced_remote_node_stays_down() {
+    let present = |fenced| {
+        let state = format!(
+            r#"<node_state id="far" uname="far" remote_node="true" in_ccm="false" node_fenced="{fenced}"/>"#
+        );
+        let remote = r#"<primitive id="far" class="ocf" provider="pacemaker" type="remote"/>"#;
+        let location = r#"<rsc_location id="f" rsc="web" node="far" score="50"/>"#;
+        format!(
+            "s|</resources>|{remote}&|; s|</constraints>|{location}&|; s|</status>|{state}&|; \
+             s/n2:2/&;far:3/"
+        )
+    };
+    let scratch = Scratch::new("plan-fenced-remote");
+    for (fenced, is_used) in [(0, true), (1_700_000_000, false)] {
+        let (_, text) = run(&scratch, &present(fenced), "systole plan -x cib.xml --verbose");
+        assert_eq!(text.contains("start web on far"), is_used, "{text}");
+        assert_eq!(text.contains("These nodes stay down: far"), !is_used, "{text}");
+    }
+}
+
+#[test]
 fn attempts_to_connect_that_disable_their_hosts_are_an_outage() {
     let scratch = Scratch::new("plan-fatal-attempts");
     for (on_fail, effect) in [("fence", "far would be fenced"), ("standby", "go into standby")] {

@@ -103,7 +103,9 @@ impl<'a> Simulation<'a> {
         };
         // The planner would take every later state for a saved input, and not renew its holds.
         new.cib.remove_attr(cib.root().id(), "execution-date");
-        new.in_flight = new.edit(SimulatedCib::complete_pending)?;
+        let down = dead_remote_nodes(&new.unpack()?);
+        new.in_flight = new.edit(|cib| cib.complete_pending(&down))?;
+        new.down = down;
         let mut cluster = new.unpack()?;
         let unclean = cluster.nodes.iter().filter(|it| it.unclean).map(|it| it.name.to_string());
         new.failed_targets = unclean.filter(|it| environment.has_failed_to_fence(it)).collect();
@@ -256,7 +258,7 @@ impl<'a> Simulation<'a> {
     }
 
     /// Bans each connection to a dead remote node from the host on which `plan` has tried it. It
-    /// then counts in the load of the next host, which can move other resources.
+    /// then no longer counts in a host's load, which can move other resources.
     /// Returns whether there was one.
     fn ban_failed_connections(&mut self, plan: &Plan) -> Result<bool, ForecastError> {
         let actions = plan.graph().synapses.iter().flat_map(|synapse| &synapse.actions);
@@ -280,7 +282,7 @@ impl<'a> Simulation<'a> {
                 let key = (id.to_owned(), host.name.to_string());
                 let is_skipped = is_last && !self.failed_connections.contains(&key);
                 if *host.name == *tried.name || is_skipped {
-                    self.edit(|cib| cib.ban_connection(id, &host.name))?;
+                    self.edit(|cib| cib.ban_connection(id, host))?;
                 }
             }
         }
@@ -400,6 +402,16 @@ impl<'a> Simulation<'a> {
         self.cib = cib.into_document();
         Ok(result)
     }
+}
+
+/// The remote nodes that have not been connected since their fencing, or that are unreachable
+/// (PLAN-14).
+fn dead_remote_nodes(cluster: &Cluster) -> BTreeSet<String> {
+    let remotes = cluster.node_order.iter().filter(|node| cluster.is_remote_node(**node));
+    let dead = remotes
+        .map(|node| &cluster[*node])
+        .filter(|node| node.remote_was_fenced || cluster.verdict.unreachable.contains(&*node.name));
+    dead.map(|node| node.name.to_string()).collect()
 }
 
 /// The resource and the interval of the monitor that notices the loss of a remote or guest node.

@@ -50,11 +50,15 @@ impl SimulatedCib {
     }
 
     /// Lets the actions that are in flight succeed, because the DC waits for them before it
-    /// schedules again. Returns their names, such as "start of web on n1".
+    /// schedules again. Returns their names, such as "start of web on n1". Attempts to connect to
+    /// the remote nodes in `down` stay pending.
     ///
     /// # Errors
     /// The document has reached a size limit.
-    pub fn complete_pending(&mut self) -> Result<Vec<String>, SimulationError> {
+    pub fn complete_pending(
+        &mut self,
+        down: &BTreeSet<String>,
+    ) -> Result<Vec<String>, SimulationError> {
         let (before, mut names) = (self.document.snapshot(), Vec::new());
         let reports =
             |it: &NodeState<'_>| it.is_member() && (it.is_remote() || it.has_controller());
@@ -63,7 +67,8 @@ impl SimulatedCib {
         for node in cib_status::nodes(before.root()).filter(reports) {
             for history in node.histories() {
                 for entry in history.entries().filter(is_in_flight) {
-                    if entry.claim().is_some() {
+                    let is_futile = entry.task() == Task::Start && down.contains(history.id());
+                    if entry.claim().is_some() || is_futile {
                         continue;
                     }
                     let latest = history.entries().filter_map(Entry::call_id).max().unwrap_or(0);

@@ -85,7 +85,11 @@ impl SimulatedCib {
     ///
     /// # Errors
     /// The document has reached a size limit.
-    pub fn ban_connection(&mut self, rsc: &str, host: &str) -> Result<(), SimulationError> {
+    pub fn ban_connection(&mut self, rsc: &str, host: &Node) -> Result<(), SimulationError> {
+        let state = self.node_state(&host.name, Some(&host.id))?;
+        self.replace_transient(state, &format!("fail-count-{rsc}#start_0"), "INFINITY")?;
+        // The ban makes this independent of the threshold and of `failure-timeout`.
+        let host = &*host.name;
         let constraints = self.section("constraints")?;
         let id = format!("{rsc}-is-unreachable-from-{host}");
         let ban = [("id", &*id), ("rsc", rsc), ("node", host), ("score", "-INFINITY")];

@@ -3,8 +3,8 @@
 use pcmk_types::Task;
 use sched_model::{ActionIdx, Cluster, NodeIdx, OrderingFlags, Role, RscFlags, RscIdx};
 
-use crate::common::remote::{is_known_to_be_down, is_readdressed};
-use crate::common::resources::member_task;
+use crate::common::remote::{is_known_to_be_down, is_readdressed, keeps_its_host};
+use crate::common::resources::{is_blocked, member_task};
 use crate::constraints::{AddOrderings, Endpoint, Orderings};
 
 /// The state of a remote node's connection during the transition.
@@ -62,6 +62,9 @@ impl RemoteOrderer<'_> {
                 continue;
             }
             let Some(remote) = self.cluster[node].connection else { continue };
+            if !is_blocked(self.cluster, rsc) && keeps_its_host(self.cluster, node) {
+                continue;
+            }
             if action.task == Task::Start {
                 for other in self.cluster[rsc].actions.iter().rev().copied().collect::<Vec<_>>() {
                     let elsewhere = &self.cluster.actions[other];

@@ -14,6 +14,7 @@ use super::utilization::{consume_capacity, release_capacity};
 use crate::causes;
 use crate::causes::from_hold;
 use crate::common::nodes::{any_usable, best_node};
+use crate::common::remote::has_failed_attempt;
 use crate::constraints::ColocationIdx;
 use crate::detail_log::log_assignment;
 
@@ -265,7 +266,8 @@ impl Assigner<'_> {
             self.cluster[rsc].assigned.is_some() && self.cluster[rsc].next_role != Role::Stopped;
         let is_expected = will_run && !self.may_fail_to_connect(rsc, node);
         // [SCHED-54] A connection that keeps failing must not displace other resources.
-        if let Some(host) = self.cluster[rsc].assigned_node().filter(|_| will_run && !is_expected) {
+        let is_doubtful = will_run && (!is_expected || has_failed_attempt(self.cluster, rsc));
+        if let Some(host) = self.cluster[rsc].assigned_node().filter(|_| is_doubtful) {
             self.cluster[host].assigned_count = self.cluster[host].assigned_count.saturating_sub(1);
         }
         let node = &mut self.cluster[node];

@@ -6,6 +6,7 @@ use sansio::mutant;
 use sched_model::{ActionIdx, Cluster, NodeIdx, RscFlags, RscIdx};
 
 use super::graph_filter::belongs_in_graph;
+use super::resources::is_blocked;
 
 /// Whether a remote node has no usable connection, and will not get one in this transition.
 pub(crate) fn stays_disconnected(cluster: &Cluster, node: NodeIdx) -> bool {
@@ -42,6 +43,22 @@ pub(crate) fn has_fatal_start_failure(cluster: &Cluster, rsc: RscIdx, host: Node
         })
 }
 
+/// [SCHED-54] Whether a remote node's connection is down, and an attempt to start it has failed.
+pub(crate) fn has_failed_attempt(cluster: &Cluster, rsc: RscIdx) -> bool {
+    let resource = &cluster[rsc];
+    let fail_count = format!("fail-count-{}#start_0", resource.id);
+    let has_failed_on = |host: &NodeIdx| {
+        cluster.own_attr(*host, &fail_count).is_some_and(|count| count != "0")
+            || has_fatal_start_failure(cluster, rsc, *host)
+    };
+    let hosts = match &resource.running_on[..] {
+        [] => &cluster.node_order[..],
+        hosts if resource.is(RscFlags::FAILED) => hosts,
+        _ => &[],
+    };
+    cluster.verdict.is_planned && resource.container.is_none() && hosts.iter().any(has_failed_on)
+}
+
 /// [SCHED-78] Whether only a fencing can end a hold for a remote node, because its connection has
 /// failed and no host is left to try it.
 pub(crate) fn is_hold_stuck(cluster: &Cluster, node: NodeIdx) -> bool {
@@ -62,6 +79,18 @@ pub(crate) fn is_readdressed(cluster: &Cluster, rsc: RscIdx) -> bool {
         && resource.is_remote_connection
         && resource.container.is_none()
         && resource.is(RscFlags::REDEFINED)
+}
+
+/// [SCHED-100] Whether a remote node keeps its working connection through the present host, because
+/// a resource on it is blocked. The connection's stop would have to follow that resource's.
+pub(crate) fn keeps_its_host(cluster: &Cluster, node: NodeIdx) -> bool {
+    let Some(connection) = cluster[node].connection else { return false };
+    cluster.verdict.is_planned
+        && cluster.is_remote_node(node)
+        && !cluster[node].unclean
+        && cluster[connection].running_on.len() == 1
+        && !is_known_to_be_down(cluster, connection)
+        && cluster[node].running.iter().any(|rsc| is_blocked(cluster, *rsc))
 }
 
 /// A resource's newest action for a task, if it belongs in the graph.

@@ -193,3 +193,8 @@ pub(crate) fn is_known_in_clone(
         inside.is_some_and(|rsc| cluster[rsc].known_on.contains(node))
     })
 }
+
+/// Whether a resource cannot be stopped, and so blocks the stops that must follow its own.
+pub(crate) fn is_blocked(cluster: &Cluster, rsc: RscIdx) -> bool {
+    !cluster[rsc].is(RscFlags::MANAGED) && cluster[rsc].is(RscFlags::BLOCKED)
+}

@@ -7,7 +7,7 @@ use sched_model::{ActionFlags, ActionIdx, NodeIdx};
 use transition::{Action, ActionHeader, TargetNode};
 
 use super::{GraphBuilder, Route};
-use crate::common::remote::is_known_to_be_down;
+use crate::common::remote::{is_known_to_be_down, keeps_its_host};
 
 impl GraphBuilder<'_> {
     pub(super) fn graph_action(&mut self, idx: ActionIdx, route: Route) -> Action {
@@ -104,7 +104,9 @@ impl GraphBuilder<'_> {
         }
         let connection = self.cluster[node].connection?;
         let old_host = self.cluster.current_node(connection);
-        let new_host = self.cluster[connection].assigned_node();
+        let new_host = self.cluster[connection]
+            .assigned_node()
+            .filter(|_| !keeps_its_host(self.cluster, node));
         let (Some(old_host), Some(new_host)) = (old_host, new_host) else {
             return old_host.or(new_host);
         };

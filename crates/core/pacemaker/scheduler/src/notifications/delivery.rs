@@ -9,7 +9,7 @@ use sched_model::{ActionFlags, ActionIdx, Cluster, NodeIdx, OrderingFlags, Role,
 
 use super::environment::NotifyEnvironment;
 use super::{ActionPair, TaskNotifications};
-use crate::common::remote::stays_disconnected;
+use crate::common::remote::{keeps_its_host, stays_disconnected};
 
 /// Adds the environment to the actions of each primitive in `rsc`, and creates its notifications.
 pub(super) fn notify_instances(
@@ -110,6 +110,7 @@ fn notify_assigned_instance(
     let start = cluster.latest_action(rsc, &Task::Start, None);
     let connection = start
         .and_then(|start| cluster.actions[start].node)
+        .filter(|node| !keeps_its_host(cluster, *node))
         .and_then(|node| cluster[node].connection)
         .and_then(|connection| cluster.latest_action(connection, &Task::Start, None));
     if connection.is_some_and(|start| !cluster.actions[start].is(ActionFlags::RUNNABLE)) {

@@ -10,6 +10,7 @@ use sched_model::{
 use super::demotion::is_already_satisfied;
 use super::flags::action_flags;
 use super::{ChangedEnds, Orderer};
+use crate::common::resources::is_blocked;
 
 const OPTIONAL: ActionFlags = ActionFlags::OPTIONAL;
 
@@ -233,9 +234,8 @@ impl Orderer<'_> {
 
     fn stop_is_blocked(&self, action: ActionIdx) -> bool {
         let action = &self.cluster.actions[action];
-        action.rsc.is_some_and(|rsc| {
-            !self.cluster[rsc].is(RscFlags::MANAGED) && self.cluster[rsc].is(RscFlags::BLOCKED)
-        }) && !action.is(RUNNABLE)
+        action.rsc.is_some_and(|rsc| is_blocked(self.cluster, rsc))
+            && !action.is(RUNNABLE)
             && action.task == Task::Stop
     }
 

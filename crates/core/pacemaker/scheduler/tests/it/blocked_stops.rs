@@ -2,7 +2,7 @@
 
 use crate::cluster::{LOST, TestCluster, entry, primitive};
 use crate::orders::assert_sequence;
-use crate::planned::{FAR, PLANNED, collective, connection, without_probes};
+use crate::planned::{FAR, PLANNED, collective, connection, location, without_probes};
 use crate::roles::monitored;
 
 /// [SCHED-61]
@@ -177,4 +177,28 @@ fn a_blocked_stop_keeps_the_failure_of_a_changed_resource() {
         small.status(status).actions().iter().any(|it| it.starts_with("base_clear_failcount"))
     };
     assert_eq!([clears(1, ""), clears(1, PLANNED), clears(0, PLANNED)], [true, false, true]);
+}
+
+/// [SCHED-100]
+#[test]
+fn a_connection_that_cannot_move_keeps_serving_the_other_resources() {
+    let small = |status| {
+        let on_far = [entry("stuck", "stop", 1), entry("db", "start", 0)].concat();
+        let small = without_probes(2)
+            .resource(FAR)
+            .history(0, connection("far", "start", 0))
+            .attribute(0, "shutdown", "1")
+            .status(&format!(
+                "<node_state id='far' uname='far' remote_node='true' in_ccm='true'><lrm id='far'>\
+                 <lrm_resources>{on_far}</lrm_resources></lrm></node_state>{status}"
+            ));
+        ["stuck", "db", "new"].into_iter().fold(small, |small, id| {
+            small.primitive(id, &[], "").constraint(&location(id, "far", "100"))
+        })
+    };
+    assert_eq!(small("").actions(), ["db_stop_0 far"]);
+    assert_eq!(small(PLANNED).actions(), ["new_start_0 far"]);
+    let plan = small(PLANNED).plan();
+    let router = &plan.graph().synapses[0].actions[0].header.router;
+    assert_eq!(router.as_deref(), Some("one"));
 }

@@ -89,6 +89,25 @@ fn a_working_connection_counts_in_its_hosts_load_despite_a_fail_count() {
     assert!(actions.contains(&"db_start_0 two".to_owned()), "{actions:?}");
 }
 
+/// [SCHED-54]
+#[test]
+fn the_next_attempt_to_connect_displaces_no_resource() {
+    let moves = |planner| {
+        let small = without_probes(2)
+            .resource(FAR)
+            .primitive("db", &[], "")
+            .constraint(&location("db", "far", "-INFINITY"))
+            .history(0, connection("far", "stop", 0))
+            .attribute(0, "fail-count-far#start_0", "INFINITY")
+            .ran(1, "db", "start", 0)
+            .status("<node_state id='far' uname='far' remote_node='true' in_ccm='false'/>");
+        let actions = small.status(planner).actions();
+        assert!(actions.contains(&"far_start_0 two".to_owned()), "{actions:?}");
+        actions.contains(&"db_stop_0 two".to_owned())
+    };
+    assert_eq!([moves(""), moves(PLANNED)], [true, false]);
+}
+
 /// [PLAN-14]
 #[test]
 fn a_resource_leaves_an_unreachable_remote_node() {

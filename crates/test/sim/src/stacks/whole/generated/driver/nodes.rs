@@ -189,8 +189,10 @@ impl Driver {
     }
 
     pub(super) fn boot_after_reset(&mut self, node: Node) {
-        // Another fencing may have switched the feeds off again.
-        if self.world.has_power(node) || self.has_both_feeds_off(node) {
+        let kind = self.truth.config().nodes.get(&node).map(|it| &it.kind);
+        // Only its container boots a guest. Another fencing may have switched the feeds off again.
+        let is_guest = matches!(kind, Some(NodeKind::Guest { .. }));
+        if is_guest || self.world.has_power(node) || self.has_both_feeds_off(node) {
             return;
         }
         // With this policy, separated nodes that start at boot would fence each other forever.

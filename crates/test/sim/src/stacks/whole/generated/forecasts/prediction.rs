@@ -120,6 +120,11 @@ impl Prediction {
                 "exempt: stops before a reset, which plan has announced"
             }
             false if self.has_abort => "exempt: other actions after an attribute change",
+            false if self.has_remote_returned(truth) => {
+                return Ok(
+                    "exempt: a remote node has returned, which plan has assumed to stay down",
+                );
+            }
             false => return Err(format!("plan wrongly lists {needless:?}, and omits {missing:?}")),
         };
         self.compare_impact(truth).map(|()| counter)
@@ -136,6 +141,16 @@ impl Prediction {
             Some(service) => Err(format!("check omits {service:?}: {failure:?}")),
             None => Ok(()),
         }
+    }
+
+    /// Whether a remote node was back before the forecast, although the cluster had not connected to
+    /// it yet. No other node boots during a forecast.
+    fn has_remote_returned(&self, truth: &Truth) -> bool {
+        let lists = self.plan.assumptions.iter();
+        let lists = lists.filter_map(|it| it.strip_prefix("These nodes stay down: "));
+        let mut down =
+            lists.flat_map(|it| it.split([',', ' ', '.'])).filter_map(|it| truth.node_named(it));
+        down.any(|node| is_remote(node) && truth.nodes[&node].is_up())
     }
 
     /// How far a node gets with its stops, also on remote nodes, depends on the speed of the agents.
