@@ -14,6 +14,8 @@ mod verdict;
 pub use edit::{add, set};
 pub use entry::{ClaimEntry, Entry, MAY_BE_PROMOTED, RECORDED_TIME};
 pub use history::{EXPECTED_ARRIVAL, History, MIGRATING_TO, OwedNotification};
-pub use node::{NodeState, UNFENCED, UNFENCING_FAILED, cluster_nodes, histories, nodes};
+pub use node::{
+    NodeState, UNFENCED, UNFENCING_FAILED, cluster_nodes, histories, nodes, remote_address,
+};
 pub use record::{Record, Times};
 pub use verdict::{Held, Hold, Selection, Verdict};

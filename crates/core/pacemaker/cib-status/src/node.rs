@@ -33,6 +33,8 @@ pub fn histories(cib: NodeRef<'_>) -> impl Iterator<Item = History<'_>> {
 impl<'a> NodeState<'a> {
     /// Systole's attribute for [`Self::has_shut_down`].
     pub const SHUT_DOWN: &'static str = "node_shut_down";
+    /// [REM-36] Systole's attribute with the [`remote_address`] of a remote node's last connection.
+    pub const ADDRESS: &'static str = "node_address";
 
     /// The number of a cluster node, or the name of a remote node.
     pub fn id(self) -> &'a str {
@@ -113,4 +115,9 @@ impl<'a> NodeState<'a> {
         let all = self.0.child("transient_attributes").into_iter().flat_map(NodeRef::descendants);
         all.filter(move |pair| pair.attr("name").is_some_and(&selects))
     }
+}
+
+/// The parameters `server` and `port` of a connection, as [`NodeState::ADDRESS`] has them.
+pub fn remote_address(server: &str, port: Option<u16>) -> String {
+    port.map_or_else(|| server.to_owned(), |port| format!("{server} port {port}"))
 }

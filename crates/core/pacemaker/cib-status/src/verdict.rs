@@ -23,6 +23,8 @@ pub struct Verdict {
     /// [PLAN-14] The remote nodes that are retried endlessly. They are fenced, or without fencing
     /// count as down and empty until they are connected.
     pub unreachable: BTreeSet<String>,
+    /// [REM-27] The remote nodes that may still run resources from before the cluster restarted.
+    pub unseen: BTreeSet<String>,
 }
 
 /// An instruction to keep some actions out of the graph while a node's state is unknown.
@@ -126,6 +128,7 @@ impl Verdict {
         let holds = element.into_iter().flat_map(NodeRef::elements).filter_map(Hold::read);
         let idle_nodes = element.and_then(|element| element.attr("idle-nodes")).map(words);
         let unreachable = element.and_then(|element| element.attr("unreachable")).map(words);
+        let unseen = element.and_then(|element| element.attr("unseen")).map(words);
         let bans = element.into_iter().flat_map(NodeRef::elements).filter(|it| it.is("banned"));
         let ban =
             |it: NodeRef<'_>| Some((it.attr("node")?.to_owned(), words(it.attr("resources")?)));
@@ -135,6 +138,7 @@ impl Verdict {
             holds: holds.collect(),
             idle_nodes: idle_nodes.unwrap_or_default(),
             unreachable: unreachable.unwrap_or_default(),
+            unseen: unseen.unwrap_or_default(),
         }
     }
 
@@ -148,8 +152,10 @@ impl Verdict {
             let _ = input.remove(other);
         }
         let element = add(input, status, "planner", &[("idle-nodes", &joined(&self.idle_nodes))]);
-        if !self.unreachable.is_empty() {
-            crate::set(input, element, "unreachable", &joined(&self.unreachable));
+        for (name, nodes) in [("unreachable", &self.unreachable), ("unseen", &self.unseen)] {
+            if !nodes.is_empty() {
+                crate::set(input, element, name, &joined(nodes));
+            }
         }
         for (node, ids) in self.banned.iter().filter(|(_, ids)| !ids.is_empty()) {
             add(input, element, "banned", &[("node", node), ("resources", &joined(ids))]);
@@ -202,6 +208,7 @@ mod tests {
             holds,
             idle_nodes: words("n3"),
             unreachable: words("gone"),
+            unseen: words("old"),
             banned: [("far".into(), words("a"))].into(),
         };
         let mut input =

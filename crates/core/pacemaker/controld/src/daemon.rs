@@ -251,7 +251,12 @@ impl Controller {
             Timer::Throttle => self.on_throttle_timer(),
             Timer::WatchdogQuery => self.watchdog.query(rt, &self.options, &mut self.fencer),
             Timer::FenceHistory => self.fencer.sync_history(rt),
-            Timer::Reconcile => self.reconciler().on_timer(),
+            Timer::Reconcile => {
+                if self.reconciliation.is_quiet() {
+                    shutdown::verify_request(rt, fsm, &self.nodes, &mut self.cib);
+                }
+                self.reconciler().on_timer();
+            }
             Timer::RemoteCheck => self.remote_watch().on_timer(),
             Timer::Exit => shutdown::on_timeout(rt),
         }

@@ -11,7 +11,7 @@ use crate::dc::join::JoinRound;
 use crate::dc::transition::{Abort, PlannedDown, Transition};
 use crate::fsm::{Fsm, Signal};
 use crate::links::attrd::AttrdLink;
-use crate::links::cib::{CibLink, CibRequest};
+use crate::links::cib::{CibLink, CibRequest, Purpose};
 use crate::message::{CrmMessage, Header, system};
 use crate::nodes::status::{
     Fields, delete_attributes, node_state, query_shutdown, remote_state, write_nodes, write_quorum,
@@ -246,7 +246,7 @@ impl Membership<'_> {
         if self.fsm.is_dc() || active.filter(|it| Some(it.0) > local).count() < CLEANING_NODES {
             delete_attributes(self.rt, self.cib, node, name);
         } else {
-            query_shutdown(self.rt, self.cib, node);
+            query_shutdown(self.rt, self.cib, node, Purpose::ShutdownRequest(node.to_owned()));
         }
     }
 

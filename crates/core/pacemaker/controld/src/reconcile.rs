@@ -26,6 +26,13 @@ pub(crate) struct Schedule {
     joined_revisions: BTreeMap<String, u64>,
 }
 
+impl Schedule {
+    /// Whether the last join is some seconds ago, so that its updates have reached the CIB.
+    pub(crate) fn is_quiet(&self) -> bool {
+        self.delay >= RETRY_DELAY
+    }
+}
+
 pub(crate) struct Reconciler<'a> {
     pub(crate) schedule: &'a mut Schedule,
     pub(crate) rt: &'a mut Runtime,

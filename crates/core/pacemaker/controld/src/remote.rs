@@ -47,6 +47,8 @@ struct RemoteNode {
     name: String,
     connection: Connection,
     stream: Option<Stream>,
+    /// The address of the latest attempt to connect.
+    address: String,
     greeting: Greeting,
     sessions: Sessions,
     /// The node is shutting down because it has failed the check of its watchdog.
@@ -387,6 +389,7 @@ impl Remote<'_> {
             match effect {
                 Effect::Dial { server, port, timeout } => {
                     let host = server.unwrap_or_else(|| name.clone());
+                    node.address = cib_status::remote_address(&host, port);
                     let port = port.unwrap_or_else(|| status.rt.machine().remote_port());
                     node.is_shutting_down = false;
                     node.stream = Some(Stream::dial(status.rt, key, host, port, timeout));
@@ -408,7 +411,7 @@ impl Remote<'_> {
                 }
                 Effect::NodeUp => {
                     let is_respawned = executors.local().is_some_and(|it| !it.executor_is_new);
-                    status.node_up(name, &node.greeting, is_respawned);
+                    status.node_up(name, &node.address, &node.greeting, is_respawned);
                     executors.remote(key).into_iter().for_each(|all| all.write_claims(now));
                 }
                 Effect::NodeMoved => {

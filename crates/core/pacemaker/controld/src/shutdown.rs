@@ -8,8 +8,10 @@ use sansio::mutant;
 
 use crate::executors::Executors;
 use crate::fsm::{Fsm, Signal, State, Stopping};
+use crate::links::cib::{CibLink, CibReply, Purpose};
 use crate::message::{CrmMessage, Header};
 use crate::nodes::Nodes;
+use crate::nodes::status::query_shutdown;
 use crate::runtime::{Exit, Runtime, Timer};
 
 /// The timeout for pending actions and their results, and then again for leaving the group.
@@ -126,6 +128,25 @@ pub(crate) fn request_approval(rt: &mut Runtime, fsm: &Fsm, nodes: &mut Nodes) {
     rt.log(Level::Info, format!("Sending shutdown request to all peers (DC is {dc})"));
     let request = CrmMessage::request(rt, fsm, Header::to_controllers("req_shutdown"));
     nodes.broadcast(rt, &request);
+}
+
+/// [CTRL-85] Checks that the CIB still has this node's request. An attribute manager that starts
+/// on this node just after the request deletes it.
+pub(crate) fn verify_request(rt: &mut Runtime, fsm: &Fsm, nodes: &Nodes, cib: &mut CibLink) {
+    if is_awaiting_approval(fsm) {
+        query_shutdown(rt, cib, nodes.local_name(), Purpose::OwnShutdownRequest);
+    }
+}
+
+/// Handles the reply to [`verify_request`].
+pub(crate) fn on_own_request(rt: &mut Runtime, fsm: &Fsm, nodes: &mut Nodes, reply: &CibReply) {
+    if reply.is_no_match() && is_awaiting_approval(fsm) {
+        request_approval(rt, fsm, nodes);
+    }
+}
+
+fn is_awaiting_approval(fsm: &Fsm) -> bool {
+    fsm.is_shutting_down() && fsm.state().is_settled()
 }
 
 /// [CTRL-30] Handles `do_shutdown`, the DC's approval.

@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 
 use cib_status::{Held, History, Hold, NodeState, Selection, cluster_nodes, nodes};
 use ha_xml::NodeRef;
-use pcmk_types::secret::CIB_SECRET;
 use pcmk_types::{Task, ocf};
 
 use crate::guests::{guest_name, setting};
+use crate::parameters::{Parameters, parse_port};
 use crate::reach::Constraints;
 use crate::remotes::Remotes;
 use crate::status::{is_running, may_be_active};
@@ -80,8 +80,7 @@ fn absence_of(
         && !configuration.child("op_defaults").into_iter().chain([primitive]).any(forbids_retry);
     let failed = connections.into_iter().filter(|it| is_retried && has_failed_start(*it));
     let failed_hosts: Vec<_> = failed.filter_map(|it| Some(it.node()?.name().to_owned())).collect();
-    let server = parameters.get("addr").or(parameters.get("server")).unwrap_or(node.id());
-    let port = parameters.get("port").and_then(parse_port);
+    let (server, port) = parameters.address(node.id());
     (has_shut_down || !failed_hosts.is_empty()).then(|| Absence {
         node: node.id().to_owned(),
         server: server.to_owned(),
@@ -128,10 +127,6 @@ fn has_monitor(resources: NodeRef<'_>, primitive: NodeRef<'_>) -> bool {
     })
 }
 
-fn parse_port(text: &str) -> Option<u16> {
-    text.trim().parse().ok().filter(|port| *port > 0)
-}
-
 fn is_zero(interval: &str) -> bool {
     interval.trim().trim_end_matches(char::is_alphabetic).parse() == Ok(0_u32)
 }
@@ -150,30 +145,6 @@ fn forbids_retry(parent: NodeRef<'_>) -> bool {
         let pair = element.attr("value").filter(|_| element.attr("name") == Some("on-fail"));
         matches!(element.attr("on-fail").or(pair), Some("block" | "stop"))
     })
-}
-
-/// The parameters of a connection, if they are the same on all nodes and at all times.
-struct Parameters<'a>(Vec<(&'a str, &'a str)>);
-
-impl<'a> Parameters<'a> {
-    fn of(primitive: NodeRef<'a>) -> Option<Self> {
-        let mut found = Self(Vec::new());
-        for set in primitive.elements().filter(|set| set.is("instance_attributes")) {
-            set.xml_id()?;
-            for pair in set.elements() {
-                let (name, value) = pair.attr("name").zip(pair.attr("value"))?;
-                if value == CIB_SECRET || found.get(name).is_some_and(|other| other != value) {
-                    return None;
-                }
-                found.0.push((name, value));
-            }
-        }
-        Some(found)
-    }
-
-    fn get(&self, name: &str) -> Option<&'a str> {
-        self.0.iter().find(|(other, _)| *other == name).map(|(_, value)| *value)
-    }
 }
 
 #[cfg(test)]

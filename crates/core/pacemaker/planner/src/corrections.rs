@@ -1,6 +1,6 @@
 //! Corrections of the status section that keep the scheduler from a wrong conclusion.
 
-use cib_status::{History, NodeState, Record, nodes, set};
+use cib_status::{Entry, History, NodeState, Record, nodes, set};
 use ha_xml::{Document, NodeRef};
 use pcmk_types::key::{op_key, unplanned_transition_key};
 use pcmk_types::{ExecStatus, Task, ocf};
@@ -11,10 +11,14 @@ use crate::{Doubts, Holder};
 
 /// [PLAN-3] Removes the entries of stopped resources on idle nodes. The scheduler ignores the
 /// history of a node that is down, but not that of a member. A failure there could never be
-/// cleared, because no controller runs.
+/// cleared, because no controller runs. A remote node's connection has ended with the controller,
+/// even if it was left running in maintenance mode.
 pub(crate) fn drop_idle_histories(input: &mut Document, doubts: &Doubts) {
     let idle = nodes(input.root()).filter(|it| doubts.verdict().idle_nodes.contains(it.name()));
-    let stopped = idle.flat_map(NodeState::histories).filter(|history| !may_be_active(*history));
+    let stopped = idle.flat_map(NodeState::histories).filter(|history| {
+        !may_be_active(*history)
+            || history.is_connection() && doubts.container_of(history.id()).is_none()
+    });
     for entry in Vec::from_iter(stopped.flat_map(History::entries).map(|entry| entry.0.id())) {
         // Only the root element cannot be removed.
         let _ = input.remove(entry);
@@ -95,12 +99,32 @@ fn is_shutting_down(node: NodeState<'_>) -> bool {
     requests.any(|request| request.attr("value").is_some_and(|time| time != "0"))
 }
 
+/// An instance that the guard has found in the way of an action.
+#[derive(Debug)]
+pub(crate) struct Contradicted {
+    pub(crate) holder: Holder,
+    /// The call ID of its last action in the first input after the refusal.
+    call_id: Option<u32>,
+}
+
+impl Contradicted {
+    pub(crate) fn new(holder: Holder) -> Self {
+        Self { holder, call_id: None }
+    }
+}
+
 /// [PLAN-5] Ends the history of each of these instances with a failed probe, which any scheduler
-/// answers with a stop or a fencing.
-pub(crate) fn present_as_failed(input: &mut Document, holders: &[Holder]) {
-    for Holder { rsc, node, is_promoted } in holders {
+/// answers with a stop or a fencing. Once an action has failed there since, its own entry does
+/// that. The added one would hide it, and the action would be repeated without end.
+pub(crate) fn present_as_failed(input: &mut Document, instances: &mut [Contradicted]) {
+    for Contradicted { holder: Holder { rsc, node, is_promoted }, call_id } in instances {
         let state = nodes(input.root()).find(|state| state.name() == node);
         let Some(history) = state.and_then(|state| state.history(rsc)) else { continue };
+        let last = history.last_action().and_then(Entry::call_id).unwrap_or_default();
+        let refused_after = *call_id.get_or_insert(last);
+        if history.last_failure().and_then(Entry::call_id).is_some_and(|it| it > refused_after) {
+            continue;
+        }
         let history = history.0.id();
         let rc = if *is_promoted { ocf::FAILED_PROMOTED } else { ocf::UNKNOWN_ERROR };
         let key = unplanned_transition_key(0, ocf::NOT_RUNNING);
@@ -120,6 +144,45 @@ pub(crate) fn present_as_failed(input: &mut Document, holders: &[Holder]) {
 #[cfg(test)]
 pub(crate) mod tests {
     use super::*;
+
+    #[test]
+    fn a_contradicted_instance_is_shown_as_failed_only_until_an_action_fails() {
+        let holder = Holder { rsc: "db".into(), node: "n2".into(), is_promoted: true };
+        let mut instances = [Contradicted::new(holder)];
+        let mut is_added = |call_id: u32| {
+            let entry = |id| {
+                format!(
+                    "<lrm_rsc_op id='{id}' operation='demote' interval='0' rc-code='1' call-id='{call_id}'/>"
+                )
+            };
+            let entries = ["db_last_0", "db_last_failure_0"].map(entry).concat();
+            let cib = format!(
+                "<cib><status><node_state id='2' uname='n2'><lrm><lrm_resources><lrm_resource \
+                 id='db'>{entries}</lrm_resource></lrm_resources></lrm></node_state></status></cib>"
+            );
+            let mut cib = Document::parse(cib.as_bytes()).unwrap();
+            present_as_failed(&mut cib, &mut instances);
+            Entry::all_in(cib.root()).count() == 3
+        };
+        assert_eq!([5, 5, 6].map(&mut is_added), [true, true, false]);
+    }
+
+    #[test]
+    fn a_connection_does_not_outlive_its_controller() {
+        let cib = "<cib><configuration/><status><node_state id='2' uname='n2' in_ccm='5' crmd='0' \
+            join='down' expected='down'><lrm><lrm_resources><lrm_resource id='far' class='ocf' \
+            provider='pacemaker' type='remote'><lrm_rsc_op id='far_last_0' operation='start' \
+            interval='0' rc-code='0'/></lrm_resource><lrm_resource id='db'><lrm_rsc_op \
+            id='db_last_0' operation='start' interval='0' rc-code='0'/></lrm_resource>\
+            </lrm_resources></lrm></node_state></status></cib>";
+        let mut cib = Document::parse(cib.as_bytes()).unwrap();
+        let doubts = Doubts::of(&cib);
+        drop_idle_histories(&mut cib, &doubts);
+        assert_eq!(
+            Vec::from_iter(Entry::all_in(cib.root()).map(|it| it.0.xml_id())),
+            [Some("db_last_0")]
+        );
+    }
 
     #[test]
     pub(crate) fn a_failed_probe_counts_as_not_running() {

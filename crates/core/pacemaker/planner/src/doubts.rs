@@ -11,7 +11,7 @@ use crate::late_arrivals::{PendingMigration, pending_migrations};
 use crate::notable::Notable;
 use crate::reach::{Constraints, Permitted};
 use crate::remotes::Remotes;
-use crate::{guests, members, unreachable};
+use crate::{guests, members, readdressed, unreachable};
 
 /// What the history leaves open about members without a controller and remote nodes without a host.
 #[derive(Debug, Default)]
@@ -38,6 +38,7 @@ impl Doubts {
         let mut verdict = members::verdict(cib.root(), &constraints);
         let unreachable = unreachable::find(cib, unpack_options, &unseen);
         verdict.unreachable = &unreachable.assumed_empty | &unreachable.to_fence;
+        verdict.unseen.clone_from(&unseen);
         let mut banned_from = |node: &str| {
             let banned = permitted.banned_from(node, &constraints);
             verdict.banned.insert(node.to_owned(), banned.clone());
@@ -49,6 +50,7 @@ impl Doubts {
         verdict.holds.extend(remotes.holds(members::unprobed(cib.root())));
         let absences = absences::find(cib.root(), &remotes, &constraints);
         verdict.holds.extend(absences.iter().filter_map(Absence::hold));
+        verdict.holds.extend(readdressed::holds(cib, unpack_options, &constraints));
         let migrating = pending_migrations(cib.root(), notable);
         Self { verdict, remotes, absences, containers: guests::containers(cib.root()), migrating }
     }

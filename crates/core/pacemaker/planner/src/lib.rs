@@ -21,9 +21,11 @@ mod lost_probes;
 mod members;
 mod migrations;
 mod notable;
+mod parameters;
 mod pending;
 mod placeholders;
 mod reach;
+mod readdressed;
 mod remotes;
 pub mod simulation;
 mod status;
@@ -105,7 +107,7 @@ pub struct Planner {
     permitted: reach::Permitted,
     notable: Notable,
     /// The instances that the guard has found in the way of an action.
-    contradicted: Vec<Holder>,
+    contradicted: Vec<corrections::Contradicted>,
 }
 
 impl Planner {
@@ -115,8 +117,8 @@ impl Planner {
         let (mut input, doubts) = self.correct_histories(cib, unpack_options, &options);
         self.notable.update(&input);
         let guard = Guard::read(input.root(), &self.notable, options.fencing_enabled);
-        self.contradicted.retain(|holder| guard.has(holder));
-        corrections::present_as_failed(&mut input, &self.contradicted);
+        self.contradicted.retain(|it| guard.has(&it.holder));
+        corrections::present_as_failed(&mut input, &mut self.contradicted);
         self.complete(&mut input, unpack_options, &doubts);
         let has_claims = self
             .notable
@@ -198,8 +200,8 @@ impl Planner {
     /// [PLAN-5] Makes the next graphs stop or fence an instance that the guard has found in the
     /// way. Returns false if the last graph should have done that already.
     pub fn contradict(&mut self, holder: Holder) -> bool {
-        let is_new = !self.contradicted.contains(&holder);
-        self.contradicted.extend(is_new.then_some(holder));
+        let is_new = self.contradicted.iter().all(|it| it.holder != holder);
+        self.contradicted.extend(is_new.then(|| corrections::Contradicted::new(holder)));
         is_new
     }
 }

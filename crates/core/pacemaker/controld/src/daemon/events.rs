@@ -189,6 +189,9 @@ impl Controller {
             }
             Purpose::History(names) => self.dc_join().on_histories_written(&names, reply),
             Purpose::ShutdownRequest(node) => delete_found_shutdown(rt, cib, &node, reply),
+            Purpose::OwnShutdownRequest => {
+                shutdown::on_own_request(rt, &self.fsm, &mut self.nodes, reply);
+            }
             Purpose::ShownHistory(node) => self.dc_join().on_shown_history(&node, reply),
             Purpose::OwnHistory { node, revision } => {
                 self.reconciler().on_reply(&node, revision, reply);

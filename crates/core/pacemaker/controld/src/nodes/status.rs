@@ -215,11 +215,11 @@ pub(crate) fn delete_attributes(
     cib.update(rt, CibRequest::delete_all(&xpath), description);
 }
 
-/// Queries a node's `shutdown` attribute for [`delete_found_shutdown`].
-pub(crate) fn query_shutdown(rt: &mut Runtime, cib: &mut CibLink, node: &str) {
+/// Queries a node's `shutdown` attribute.
+pub(crate) fn query_shutdown(rt: &mut Runtime, cib: &mut CibLink, node: &str, purpose: Purpose) {
     let xpath = attributes_xpath(node, Some("shutdown"));
     let query = CibRequest::query(&xpath).with(CallOptions::XPATH);
-    cib.send(rt, query, Purpose::ShutdownRequest(node.to_owned()));
+    cib.send(rt, query, purpose);
 }
 
 pub(crate) fn delete_found_shutdown(

@@ -35,7 +35,13 @@ impl RemoteStatus<'_> {
     /// [REM-4] The connection has started. The node may have rebooted or run resources of its
     /// own, so its history is erased and it is probed. An earlier fencing no longer counts.
     /// `is_respawned` is set if this controller has started later than its executor.
-    pub(super) fn node_up(&mut self, name: &str, greeting: &Greeting, is_respawned: bool) {
+    pub(super) fn node_up(
+        &mut self,
+        name: &str,
+        address: &str,
+        greeting: &Greeting,
+        is_respawned: bool,
+    ) {
         self.rt.log(Level::Info, format!("Announcing Pacemaker Remote node {name}"));
         if !self.has_outlived_host(name, greeting, is_respawned) {
             self.delete_attributes(name);
@@ -55,6 +61,7 @@ impl RemoteStatus<'_> {
         }
         // [REM-28] A guest that was restarted is connected without a check of its port.
         set_root(&mut state, NodeState::SHUT_DOWN, "0");
+        set_root(&mut state, NodeState::ADDRESS, address);
         self.write(name, &state);
     }
 

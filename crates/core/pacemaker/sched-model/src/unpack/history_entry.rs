@@ -373,6 +373,8 @@ impl Cluster {
                 self.set_active(rsc);
             }
             Task::Promote => self[rsc].role = Role::Promoted,
+            // [SCHED-15] The entry has replaced that of the promotion.
+            Task::Demote if self.verdict.is_planned => self[rsc].role = Role::Promoted,
             // [SCHED-84] Otherwise its guest would count as fenced before the container has ended.
             Task::Stop if self.verdict.is_planned && self[rsc].is(RscFlags::REPLICA_CONTAINER) => {
                 self.set_active(rsc);

@@ -60,7 +60,11 @@ impl ConfigChecker<'_> {
     fn check_all_nodes(&mut self) {
         let unchanged = vec![OnceCell::new(); self.cluster.histories.subject_count()];
         for node in self.cluster.node_order.clone() {
-            if !self.cluster[node].maintenance && !self.cluster.is_available(node) {
+            let is_unavailable =
+                !self.cluster[node].maintenance && !self.cluster.is_available(node);
+            // [SCHED-75] A connection that leaves such a node must not migrate to a new address.
+            let has_connections = self.cluster.verdict.is_planned && self.cluster.have_remote_nodes;
+            if is_unavailable && !(has_connections && self.cluster[node].online) {
                 continue;
             }
             let name = std::sync::Arc::clone(&self.cluster[node].name);
@@ -83,7 +87,13 @@ impl ConfigChecker<'_> {
                 // Several instances may share a history name. Upstream checks the last one first.
                 let instances = self.cluster.names.get(&id).to_vec();
                 for rsc in instances.into_iter().rev() {
-                    if self.cluster[rsc].kind() == ResourceKind::Primitive {
+                    let resource = &self.cluster[rsc];
+                    let is_connection = resource.is_remote_connection
+                        && resource.container.is_none()
+                        && !resource.is(RscFlags::REMOVED);
+                    if resource.kind() == ResourceKind::Primitive
+                        && (is_connection || !is_unavailable)
+                    {
                         self.compare_history(rsc, node, (idx, entry));
                     }
                 }

@@ -14,7 +14,7 @@ use super::utilization::{consume_capacity, release_capacity};
 use crate::causes;
 use crate::causes::from_hold;
 use crate::common::nodes::{any_usable, best_node};
-use crate::common::remote::has_failed_attempt;
+use crate::common::remote::{has_failed_attempt, is_known_to_be_down};
 use crate::constraints::ColocationIdx;
 use crate::detail_log::log_assignment;
 
@@ -303,11 +303,13 @@ impl Assigner<'_> {
             })
     }
 
-    /// [REM-28] The cause if a hold keeps a stopped remote connection from starting, although the
+    /// [REM-28, REM-36] The cause if a hold keeps a remote connection that is down from starting, although the
     /// configuration would start it.
     fn connection_hold(&self, rsc: RscIdx) -> Option<Cause> {
         let resource = &self.cluster[rsc];
-        let is_wanted = resource.running_on.is_empty() && resource.next_role != Role::Stopped;
+        let is_down = resource.running_on.is_empty()
+            || resource.is_remote_connection && is_known_to_be_down(self.cluster, rsc);
+        let is_wanted = is_down && resource.next_role != Role::Stopped;
         let mut holds = self.cluster.verdict.holds.iter().filter(|_| is_wanted);
         let hold = holds.find(|hold| hold.covers(&Held::Connection.task(), &resource.id))?;
         Some(from_hold(self.cluster, hold))

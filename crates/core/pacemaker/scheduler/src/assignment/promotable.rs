@@ -16,7 +16,9 @@ use super::Assigner;
 use super::colocation::same_attr_value;
 use crate::causes;
 use crate::common::nodes::parse_score_or_zero;
-use crate::common::resources::{compatible_instance, is_known_in_clone, node_in_role};
+use crate::common::resources::{
+    compatible_instance, is_known_in_clone, is_stuck_promoted, node_in_role,
+};
 use crate::constraints::tickets::ticket_cause;
 use crate::constraints::{Colocation, ColocationIdx};
 
@@ -151,8 +153,12 @@ impl Assigner<'_> {
         self.sort_promotable(clone);
         self.assign_promotion_prerequisites(clone);
         let mut promoted = 0;
-        for instance in self.promotion_candidates(clone) {
+        let mut candidates = self.promotion_candidates(clone);
+        candidates.sort_by_key(|instance| !is_stuck_promoted(self.cluster, *instance));
+        for instance in candidates {
+            let least = promoted + i32::from(is_stuck_promoted(self.cluster, instance));
             self.set_instance_role(instance, &mut promoted);
+            promoted = promoted.max(least);
         }
         self.cluster.reports.info("pcmk__set_instance_roles", || {
             let max = self.cluster[clone].as_clone().map_or(0, |data| data.promoted_max);

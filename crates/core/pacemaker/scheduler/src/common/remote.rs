@@ -59,13 +59,14 @@ pub(crate) fn has_failed_attempt(cluster: &Cluster, rsc: RscIdx) -> bool {
     cluster.verdict.is_planned && resource.container.is_none() && hosts.iter().any(has_failed_on)
 }
 
-/// [SCHED-78] Whether only a fencing can end a hold for a remote node, because its connection has
+/// [SCHED-78] Whether only a fencing can end the wait for a remote node, because its connection has
 /// failed and no host is left to try it.
 pub(crate) fn is_hold_stuck(cluster: &Cluster, node: NodeIdx) -> bool {
     let Some(rsc) = cluster[node].connection else { return false };
     let is_for_node = |hold: &Hold| hold.held == Held::Start && *hold.node == *cluster[node].name;
     cluster.is_remote_node(node)
-        && cluster.verdict.holds.iter().any(is_for_node)
+        && (cluster.verdict.holds.iter().any(is_for_node)
+            || cluster.verdict.unseen.contains(&*cluster[node].name))
         && cluster[rsc].assigned.is_none()
         && cluster[rsc].is(RscFlags::MANAGED)
         && !cluster.is_disabled(rsc)

@@ -198,3 +198,17 @@ pub(crate) fn is_known_in_clone(
 pub(crate) fn is_blocked(cluster: &Cluster, rsc: RscIdx) -> bool {
     !cluster[rsc].is(RscFlags::MANAGED) && cluster[rsc].is(RscFlags::BLOCKED)
 }
+
+/// [CLAIM-17] Whether a cloned group has a member that may be promoted and cannot leave that role:
+/// it is blocked, or its demotion has failed and a later member blocks its stop.
+pub(crate) fn is_stuck_promoted(cluster: &Cluster, instance: RscIdx) -> bool {
+    let members = &cluster[instance].children;
+    let Some(last_blocked) = members.iter().rposition(|it| is_blocked(cluster, *it)) else {
+        return false;
+    };
+    cluster.verdict.is_planned
+        && members[..=last_blocked].iter().any(|&member| {
+            cluster[member].is(RscFlags::DEMOTION_FAILED)
+                || is_blocked(cluster, member) && cluster[member].role == Role::Promoted
+        })
+}

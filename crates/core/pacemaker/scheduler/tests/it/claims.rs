@@ -227,3 +227,39 @@ fn a_blocked_instance_that_was_not_demoted_prevents_a_promotion() {
         assert_eq!(["false", "true"].map(|it| promotes(has_fencing, it)), [true, false]);
     }
 }
+
+/// [CLAIM-17]
+#[test]
+fn a_group_with_a_member_that_cannot_be_demoted_prevents_a_promotion() {
+    let promotes = |first: String, last_may_be_promoted: bool| {
+        let attribute = format!("may-be-promoted='{last_may_be_promoted}' interval=");
+        let members = ["a", "b"].map(|id| primitive(id, &[], "")).concat();
+        let group = collective("group", "g", &[], &members);
+        let small = without_probes(2)
+            .resource(&collective("clone", "gs", &[("promotable", "true")], &group))
+            .history(0, first + &entry("b", "stop", 1).replace("interval=", &attribute))
+            .ran(1, "a", "start", 0)
+            .ran(1, "b", "start", 0)
+            .attribute(1, "master-a", "100")
+            .status(PLANNED);
+        small.actions().iter().any(|it| it.ends_with("_promote_0 two"))
+    };
+    assert!(promotes(entry("a", "demote", 0), false));
+    assert!(!promotes(entry("a", "demote", 0), true));
+    assert!(!promotes(entry("a", "demote", 1), false));
+}
+
+/// [SCHED-15]
+#[test]
+fn an_instance_is_promoted_until_its_demotion_has_a_result() {
+    let pending = entry("db", "demote", 193).replace("op-status=\"0\"", "op-status='-1'");
+    let small = without_probes(2)
+        .resource(&collective("clone", "dbs", &[("promotable", "true")], &primitive("db", &[], "")))
+        .history(0, pending.replace("\"0:193", "\"-1:193"))
+        .ran(1, "db", "start", 0)
+        .attribute(0, "master-db", "5")
+        .attribute(1, "master-db", "100")
+        .status(PLANNED);
+    assert!(!small.actions().iter().any(|it| it.contains("_start_0 ")), "{:?}", small.actions());
+    assert_sequence(&small, &["db_demote_0", "db_promote_0"]);
+}

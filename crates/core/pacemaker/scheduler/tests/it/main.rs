@@ -1,5 +1,6 @@
 //! Tests of the scheduler's decisions on small clusters.
 
+mod addresses;
 mod anti_colocations;
 mod blocked_stops;
 mod bundles;

@@ -92,6 +92,8 @@ pub(super) struct Kit {
     pub(super) sends_deltas: bool,
     /// The attribute manager does not acknowledge requests.
     pub(super) attrd_hangs: bool,
+    /// The CIB has no `shutdown` attribute.
+    pub(super) lacks_shutdown: bool,
     /// The scheduler's next graphs. After them, it returns empty ones.
     pub(super) graphs: VecDeque<String>,
     /// The `reference` attribute of the latest scheduler request.
@@ -172,6 +174,7 @@ impl Kit {
             scheduler_hangs: false,
             sends_deltas: false,
             attrd_hangs: false,
+            lacks_shutdown: false,
             graphs: VecDeque::new(),
             reference: String::new(),
             exit: None,
@@ -523,7 +526,9 @@ impl Kit {
             return; // It is addressed to another node, which does not reply to a change.
         }
         let is_sync = attr(text, "cib_op").as_deref() == Some("cib_sync");
-        let rc = if is_sync { self.syncs.pop_front().unwrap_or(0) } else { 0 };
+        let is_missing = self.lacks_shutdown && text.contains("shutdown");
+        let rc =
+            if is_sync { self.syncs.pop_front().unwrap_or(0) } else { -6 * i32::from(is_missing) };
         let reply = format!(
             "<cib-reply t=\"cib\" cib_callid=\"{call}\" cib_rc=\"{rc}\"><cib_calldata>{data}\
              </cib_calldata></cib-reply>"

@@ -187,3 +187,15 @@ fn the_start_state_replaces_the_standby_that_is_there() {
         1
     );
 }
+
+/// [CTRL-85]
+#[test]
+fn a_shutdown_request_is_repeated_only_if_the_cib_lacks_it() {
+    for (lacks_shutdown, expected) in [(false, 1), (true, 2)] {
+        let mut kit = Kit::member();
+        kit.lacks_shutdown = lacks_shutdown;
+        kit.input(Input::Stop);
+        kit.advance(6);
+        assert_eq!(kit.count("peer", &["req_shutdown"]), expected);
+    }
+}

@@ -34,6 +34,8 @@ pub(crate) enum Purpose {
     History(Vec<String>),
     /// Query the `shutdown` attribute of a node whose controller has left.
     ShutdownRequest(String),
+    /// Query the `shutdown` attribute of the local node, which is waiting for its shutdown.
+    OwnShutdownRequest,
     /// Query what the CIB shows of a node that has joined with an incomplete history.
     ShownHistory(String),
     /// Query the history of the local node or a remote node, which has this revision.
@@ -63,6 +65,7 @@ impl Purpose {
             | Self::Standby
             | Self::JoinedNodes
             | Self::OwnHistory { .. }
+            | Self::OwnShutdownRequest
             | Self::SchedulerInput
             | Self::CrashInput
             | Self::NodesForRaise
@@ -106,6 +109,7 @@ impl fmt::Display for Purpose {
                 write!(f, "Update of the resource history of {}", nodes.join(", "))
             }
             Self::ShutdownRequest(node) => write!(f, "Query of the shutdown request of {node}"),
+            Self::OwnShutdownRequest => f.write_str("Query of this node's shutdown request"),
             Self::ShownHistory(node) | Self::OwnHistory { node, .. } => {
                 write!(f, "Query of the resource history of {node}")
             }

@@ -1,0 +1,85 @@
+//! [REM-36] Remote nodes whose address has changed while resources may be active on them.
+
+use std::collections::BTreeSet;
+
+use cib_status::{Held, History, Hold, NodeState, Selection, nodes, remote_address};
+use ha_xml::{Document, NodeRef};
+use sched_model::UnpackOptions;
+
+use crate::options_of;
+use crate::parameters::Parameters;
+use crate::reach::Constraints;
+use crate::status::may_be_active;
+
+/// Holds the connection of each such node. The new address may lead to another machine, whose
+/// probes would replace the only record of those resources. A hold does not end a working
+/// connection, through which the resources stop. Without one, the node is fenced.
+pub(crate) fn holds(
+    cib: &Document,
+    unpack_options: UnpackOptions,
+    constraints: &Constraints<'_>,
+) -> Vec<Hold> {
+    let hold = |node: NodeState<'_>| {
+        let (name, former) = (node.id(), node.0.attr(NodeState::ADDRESS)?);
+        configured_address(cib.root(), name).filter(|address| address != former)?;
+        let is_at_stake = |it: History<'_>| {
+            may_be_active(it)
+                && !it.is_fence_device()
+                && !constraints.is_unmanaged_on(it.id(), name)
+        };
+        let has_fencing = options_of(cib, unpack_options).fencing_enabled;
+        (has_fencing && node.histories().any(is_at_stake)).then(|| Hold {
+            held: Held::Connection,
+            resources: Selection::Only(BTreeSet::from([name.to_owned()])),
+            node: name.to_owned(),
+            reason: format!("resources may still be active at its former address, {former}"),
+            remedy: format!("Wait for the fencing of {name}, or restore that address."),
+        })
+    };
+    nodes(cib.root()).filter(|node| node.is_remote()).filter_map(hold).collect()
+}
+
+/// `None` for a guest, and if rules, references, secrets or a template may set the address.
+fn configured_address(cib: NodeRef<'_>, node: &str) -> Option<String> {
+    let mut all = cib.child("configuration")?.child("resources")?.descendants().map(History);
+    let History(primitive) = all.find(|it| it.is_connection() && it.id() == node)?;
+    let parameters = Parameters::of(primitive).filter(|_| primitive.attr("template").is_none())?;
+    let (server, port) = parameters.address(node);
+    Some(remote_address(server, port))
+}
+
+#[cfg(test)]
+mod tests {
+    use pcmk_types::Task;
+
+    use super::*;
+    use crate::Doubts;
+
+    fn is_held(recorded: &str, last_task: &str, option: &str) -> bool {
+        let cib = format!(
+            "<cib><configuration><crm_config><cluster_property_set id='o'><nvpair id='p' {option}/>\
+             </cluster_property_set></crm_config><resources><primitive id='far' class='ocf' \
+             provider='pacemaker' type='remote'><instance_attributes id='i'><nvpair id='s' \
+             name='server' value='b'/></instance_attributes></primitive><primitive id='db' \
+             class='lsb' type='db'/><primitive id='power' class='stonith' type='fence_x'/>\
+             </resources></configuration><status><node_state id='far' remote_node='true' \
+             in_ccm='5' {recorded}><lrm><lrm_resources><lrm_resource id='db'><lrm_rsc_op \
+             id='db_last_0' operation='{last_task}' interval='0' rc-code='0'/></lrm_resource>\
+             </lrm_resources></lrm></node_state></status></cib>"
+        );
+        let doubts = Doubts::of(&Document::parse(cib.as_bytes()).unwrap());
+        doubts.holds().iter().any(|hold| hold.covers(&Task::Connect, "far"))
+    }
+
+    #[test]
+    fn a_new_address_is_not_connected_while_resources_may_run_at_the_former() {
+        let (former, fencing) = ("node_address='a'", "name='stonith-enabled' value='true'");
+        assert!(is_held(former, "start", fencing));
+        assert!(is_held("node_address='b port 7'", "start", fencing));
+        assert!(!is_held("node_address='b'", "start", fencing));
+        assert!(!is_held("", "start", fencing), "the host has recorded no address");
+        assert!(!is_held(former, "stop", fencing));
+        assert!(!is_held(former, "start", "name='stonith-enabled' value='false'"));
+        assert!(!is_held(former, "start", "name='maintenance-mode' value='true'"));
+    }
+}
