@@ -1,27 +1,44 @@
 //! Corrections of the status section that keep the scheduler from a wrong conclusion.
 
-use cib_status::{Entry, History, NodeState, Record, nodes, set};
-use ha_xml::{Document, NodeRef};
+use cib_status::{Entry, History, NodeState, Record, cluster_nodes, nodes, set};
+use ha_xml::{Document, NodeId, NodeRef};
 use pcmk_types::key::{op_key, unplanned_transition_key};
 use pcmk_types::{ExecStatus, Task, ocf};
 
+use crate::guests::containers;
+use crate::members::is_idle;
 use crate::notable::Notable;
 use crate::status::{is_failed_probe, may_be_active, runs_on_a_member};
 use crate::{Doubts, Holder};
 
 /// [PLAN-3] Removes the entries of stopped resources on idle nodes. The scheduler ignores the
 /// history of a node that is down, but not that of a member. A failure there could never be
-/// cleared, because no controller runs. A remote node's connection has ended with the controller,
-/// even if it was left running in maintenance mode.
+/// cleared, because no controller runs.
 pub(crate) fn drop_idle_histories(input: &mut Document, doubts: &Doubts) {
     let idle = nodes(input.root()).filter(|it| doubts.verdict().idle_nodes.contains(it.name()));
-    let stopped = idle.flat_map(NodeState::histories).filter(|history| {
-        !may_be_active(*history)
-            || history.is_connection() && doubts.container_of(history.id()).is_none()
-    });
-    for entry in Vec::from_iter(stopped.flat_map(History::entries).map(|entry| entry.0.id())) {
+    let stopped = idle.flat_map(NodeState::histories).filter(|history| !may_be_active(*history));
+    let entries = entry_ids(stopped);
+    remove_all(input, entries);
+}
+
+/// [PLAN-3] Removes the entries of remote nodes' connections on idle members. A connection ends
+/// with its controller, even if it was left running in maintenance mode.
+pub(crate) fn drop_ended_connections(input: &mut Document) {
+    let idle = cluster_nodes(input.root()).filter(|node| node.is_member() && is_idle(*node));
+    let connections = idle.flat_map(NodeState::histories).filter(|it| it.is_connection());
+    let entries =
+        entry_ids(connections.filter(|it| !containers(input.root()).contains_key(it.id())));
+    remove_all(input, entries);
+}
+
+fn entry_ids<'a>(histories: impl Iterator<Item = History<'a>>) -> Vec<NodeId> {
+    histories.flat_map(History::entries).map(|entry| entry.0.id()).collect()
+}
+
+fn remove_all(input: &mut Document, elements: Vec<NodeId>) {
+    for element in elements {
         // Only the root element cannot be removed.
-        let _ = input.remove(entry);
+        let _ = input.remove(element);
     }
 }
 
@@ -176,8 +193,7 @@ pub(crate) mod tests {
             id='db_last_0' operation='start' interval='0' rc-code='0'/></lrm_resource>\
             </lrm_resources></lrm></node_state></status></cib>";
         let mut cib = Document::parse(cib.as_bytes()).unwrap();
-        let doubts = Doubts::of(&cib);
-        drop_idle_histories(&mut cib, &doubts);
+        drop_ended_connections(&mut cib);
         assert_eq!(
             Vec::from_iter(Entry::all_in(cib.root()).map(|it| it.0.xml_id())),
             [Some("db_last_0")]

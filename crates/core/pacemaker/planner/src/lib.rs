@@ -155,6 +155,7 @@ impl Planner {
         let mut input = cib;
         corrections::drop_unfinished_shutdowns(&mut input, &doubts);
         corrections::drop_idle_histories(&mut input, &doubts);
+        corrections::drop_ended_connections(&mut input);
         unprobed::present_as_unseen(&mut input, &doubts);
         if is_frozen {
             corrections::discount_failed_probes(&mut input);
@@ -233,6 +234,7 @@ pub fn observed(cib: &Document, unpack_options: UnpackOptions) -> Document {
     let mut status = cib.snapshot();
     if !is_saved_input(cib) {
         expiry::keep_open_entries(&mut status, &Notable::of(cib), unpack_options.now);
+        corrections::drop_ended_connections(&mut status);
     }
     status
 }

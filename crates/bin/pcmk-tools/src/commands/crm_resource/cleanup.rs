@@ -131,7 +131,9 @@ impl<'a> Cleaner<'a> {
             return Err(EINVAL);
         };
         let host = &*cluster[node].name;
-        let online = cluster[node].online;
+        // A node that holds a shutdown lock has no controller, even if its Corosync still runs.
+        let has_shut_down = cluster[node].pending && resource.lock_node == Some(node);
+        let online = cluster[node].online && !has_shut_down;
         if !online && request == Request::Fail {
             self.output.error(&format!("Node {host} is not online"));
             return Err(ENOTCONN);

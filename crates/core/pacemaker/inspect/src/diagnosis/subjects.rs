@@ -135,6 +135,7 @@ impl Diagnosis {
             || Cause::new("node", format!("{name} is online{role}")).with_node_origin(plan, node);
         let cause = self
             .unjoined(node)
+            .or_else(|| self.blocked_shutdown(node))
             .or_else(|| plan.unavailability(node))
             .or(unhealthy)
             .unwrap_or_else(online);
@@ -157,5 +158,18 @@ impl Diagnosis {
         let causes =
             std::iter::once(cause).chain(unclean.map(|cause| Cause::clone(cause))).collect();
         Summary { answer: format!("{decision}."), decision, details: vec![runs], next_step, causes }
+    }
+
+    /// The cause, if a blocked resource keeps a node from completing its shutdown.
+    fn blocked_shutdown(&self, node: NodeIdx) -> Option<Cause> {
+        let (plan, name) = (&self.plan, &self.plan[node].name);
+        let is_waiting = plan[node].online && plan[node].shutdown && !plan[node].maintenance;
+        let mut active = plan[node].running.iter().map(|rsc| &plan[*rsc]).filter(|_| is_waiting);
+        let blocked =
+            active.find(|it| it.is(RscFlags::BLOCKED) && !it.is(RscFlags::MAINTENANCE))?;
+        let id = &blocked.def.id;
+        let text = format!("{name} cannot complete its shutdown, because {id} is blocked there");
+        let remedy = format!("Run `systole why {id}`.");
+        Some(Cause::new("node", text).with_node_origin(plan, node).with_remedy(remedy))
     }
 }

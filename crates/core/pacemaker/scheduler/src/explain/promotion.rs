@@ -8,6 +8,7 @@ use sched_model::{NodeIdx, Role, RscFlags, RscIdx};
 
 use crate::causes;
 use crate::common::resources::lineage;
+use crate::common::resources::{is_blocked, is_stuck_promoted};
 use crate::constraints::Colocation;
 use crate::plan::Plan;
 
@@ -46,6 +47,8 @@ impl Plan {
             if score < 0 {
                 cause(format!("its total promotion score is negative ({score_text})"))
                     .with_remedy(CHECK_SCORES)
+            } else if let Some(blocked) = self.blocked_promotion(clone) {
+                blocked
             } else if self.promotion_scores(clone, true).any(|other| other < score) {
                 cause(format!(
                     "despite its total promotion score ({score_text}), it could not take or keep the role"
@@ -60,6 +63,21 @@ impl Plan {
             }
         });
         Some((if is_promoted { "will be demoted" } else { "will not be promoted" }, reason))
+    }
+
+    /// [CLAIM-17] The cause, if a blocked instance may have the promoted role and cannot give it up.
+    fn blocked_promotion(&self, clone: RscIdx) -> Option<Cause> {
+        let rsc = self[clone].children.iter().find_map(|&instance| {
+            if is_stuck_promoted(self, instance) {
+                return self[instance].children.iter().copied().rfind(|it| is_blocked(self, *it));
+            }
+            (is_blocked(self, instance) && self[instance].role == Role::Promoted)
+                .then_some(instance)
+        })?;
+        let (id, node) = (&self[rsc].def.id, &self[self.current_node(rsc)?].name);
+        let text = format!("{id} is blocked on {node}, where the promoted role may still be held");
+        let remedy = causes::unmanaged(self, rsc).remedy;
+        Some(Cause { remedy, ..Cause::new("promotion", text).with_resource_origin(self, rsc) })
     }
 
     /// Whether a colocation is among the causes, and no instance of the clone will be promoted.

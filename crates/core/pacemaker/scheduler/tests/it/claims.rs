@@ -242,7 +242,10 @@ fn a_group_with_a_member_that_cannot_be_demoted_prevents_a_promotion() {
             .ran(1, "b", "start", 0)
             .attribute(1, "master-a", "100")
             .status(PLANNED);
-        small.actions().iter().any(|it| it.ends_with("_promote_0 two"))
+        let promotes = small.actions().iter().any(|it| it.ends_with("_promote_0 two"));
+        let lines = crate::summaries::text(&small, "a:1");
+        assert_eq!(lines[0].contains("b is blocked on one"), !promotes, "{lines:?}");
+        promotes
     };
     assert!(promotes(entry("a", "demote", 0), false));
     assert!(!promotes(entry("a", "demote", 0), true));

@@ -111,3 +111,21 @@ fn a_default_whose_date_has_passed_is_not_cited() {
     let ids: Vec<_> = sources.filter_map(|source| source.id.as_deref()).collect();
     assert_eq!(ids, ["current", "current-date"], "{}", answer.answer);
 }
+
+#[test]
+fn a_blocked_shutdown_names_the_resource() {
+    let cib = "<cib have-quorum='1' dc-uuid='1' crm_feature_set='3.19.6'><configuration><crm_config>\
+        <cluster_property_set id='o'><nvpair id='f' name='stonith-enabled' value='false'/>\
+        </cluster_property_set></crm_config><nodes><node id='1' uname='n1'/></nodes><resources>\
+        <primitive id='db' class='lsb' type='db'/></resources><constraints/></configuration><status>\
+        <node_state id='1' uname='n1' in_ccm='5' crmd='5' join='member' expected='member'>\
+        <transient_attributes id='1'><instance_attributes id='s'><nvpair id='d' name='shutdown' \
+        value='9'/></instance_attributes></transient_attributes><lrm id='1'><lrm_resources>\
+        <lrm_resource id='db' class='lsb' type='db'><lrm_rsc_op id='db_last_0' operation='stop' \
+        operation_key='db_stop_0' interval='0' call-id='3' rc-code='1' op-status='0' \
+        transition-key='2:1:0:x'/></lrm_resource></lrm_resources></lrm></node_state></status></cib>";
+    let diagnosis = diagnose(&Document::parse(cib.as_bytes()).unwrap());
+    let answer = diagnosis.explain(Subject::Node(diagnosis.plan().node_order[0]));
+    assert!(answer.answer.contains("because db is blocked there"), "{}", answer.answer);
+    assert!(answer.next_step.contains("systole why db"), "{}", answer.next_step);
+}
