@@ -78,8 +78,7 @@ impl Cluster {
 
     /// [CLAIM-17] Whether an instance that a failed stop has blocked counts for `promoted-max`.
     fn stays_promoted(&self, stop: &RecordedOp) -> bool {
-        self.verdict.is_planned
-            && self.histories[stop.entry].is_stop_without_demotion()
+        self.histories[stop.entry].is_stop_without_demotion()
             && !mutant::active("CLAIM-17/remove")
             && !(mutant::active("CLAIM-17/weaken") && self.options.fencing_enabled)
     }

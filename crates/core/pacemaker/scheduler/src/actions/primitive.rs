@@ -145,6 +145,10 @@ impl ActionScheduler<'_> {
             );
             match self.cluster[rsc].multiply_active {
                 MultiplyActive::Restart => decision.needs_stop = true,
+                MultiplyActive::Unexpected if self.has_failed_migration(rsc) => {
+                    decision.needs_stop = true;
+                    self.cluster[rsc].flags.remove(RscFlags::STOP_UNEXPECTED);
+                }
                 MultiplyActive::Unexpected => {
                     decision.needs_stop = true;
                     self.cluster[rsc].flags.insert(RscFlags::STOP_UNEXPECTED);
@@ -155,6 +159,15 @@ impl ActionScheduler<'_> {
             self.cluster[rsc].flags.remove(RscFlags::STOP_UNEXPECTED);
         }
         decision
+    }
+
+    /// [MIGRATE-9] Whether a migration has failed, so that neither end has a working instance.
+    fn has_failed_migration(&self, rsc: RscIdx) -> bool {
+        let resource = &self.cluster[rsc];
+        let mut failures = self.cluster.failed_ops.iter().filter(|it| it.rsc == resource.id);
+        self.cluster.verdict.is_planned
+            && resource.is(RscFlags::FAILED)
+            && failures.any(|it| it.entry.task.as_ref().is_some_and(Task::is_migration))
     }
 
     fn report_multiply_active(&self, rsc: RscIdx, count: usize) {

@@ -4,8 +4,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use pcmk_types::Task;
+use pcmk_types::key::{key_of_magic, parse_transition_key};
 use sansio::mutant;
-use sched_model::history::RscHistory;
+use sched_model::history::{HistoryEntry, RscHistory};
 use sched_model::{ActionIdx, Cluster, NodeIdx, Role, RscFlags, RscIdx};
 
 use crate::common::graph_filter::belongs_in_graph;
@@ -36,7 +37,7 @@ pub(super) fn find_owed(cluster: &Cluster, clone: RscIdx, task: &Task) -> OwedNo
     let may_follow_demotion = *task == Task::Stop && cluster[clone].is(RscFlags::PROMOTABLE);
     // [CLAIM-13] A node's name does not show which instance of a unique clone has run there.
     let reports_missed_stops = *task == Task::Stop && !cluster[clone].is(RscFlags::UNIQUE);
-    let has_stopped = |node: &NodeIdx| subject_on(cluster, &instances, *node, task).is_some();
+    let has_stopped = |node: &NodeIdx| !subjects_on(cluster, &instances, *node, task).is_empty();
     // An announcement concerns all members of a cloned group, a missed stop only the receiver's.
     let (mut announced, mut missed_stops) = (BTreeSet::new(), BTreeSet::new());
     for (node, history) in &cluster.owed_notifications {
@@ -106,10 +107,11 @@ fn find_subjects<'a>(
     for node in announced {
         candidates.extend(members.keys().map(|member| (*node, *member)));
     }
-    let subject = |(node, member)| {
-        subject_on(cluster, &members[member], node, task).map(|rsc| (rsc, Some(node)))
+    let subjects = |(node, member)| {
+        let all = subjects_on(cluster, &members[member], node, task);
+        all.into_iter().map(move |rsc| (rsc, Some(node)))
     };
-    candidates.into_iter().filter_map(subject).collect()
+    candidates.into_iter().flat_map(subjects).collect()
 }
 
 fn can_be_notified(cluster: &Cluster, rsc: RscIdx, node: NodeIdx) -> bool {
@@ -118,6 +120,23 @@ fn can_be_notified(cluster: &Cluster, rsc: RscIdx, node: NodeIdx) -> bool {
         && resource.is(RscFlags::MANAGED)
         && !resource.is(RscFlags::FAILED)
         && !cluster[node].unclean
+}
+
+/// The instances on `node` on which `task` has taken effect. A node can have several instances of
+/// a unique clone, and their histories show which ones the latest transition has stopped.
+fn subjects_on(cluster: &Cluster, instances: &[RscIdx], node: NodeIdx, task: &Task) -> Vec<RscIdx> {
+    let stops = instances.iter().filter(|_| *task == Task::Stop);
+    let stops = stops.filter_map(|rsc| Some((*rsc, unique_stop(cluster, *rsc, node)?)));
+    let Some((_, latest)) = stops.clone().max_by_key(|(_, stop)| stop.last_change) else {
+        return Vec::from_iter(subject_on(cluster, instances, node, task));
+    };
+    stops.filter(|(_, stop)| transition_of(stop) == transition_of(latest)).map(|it| it.0).collect()
+}
+
+/// The number of the transition that has requested an action, and the ID of its DC.
+fn transition_of(entry: &HistoryEntry) -> Option<(i64, &str)> {
+    let (_, number, _, dc) = parse_transition_key(key_of_magic(entry.magic()?)?)?;
+    Some((number, dc))
 }
 
 /// The instance on `node` on which `task` has taken effect. `None` if the task never ran there, or
@@ -129,12 +148,6 @@ fn subject_on(
     task: &Task,
 ) -> Option<RscIdx> {
     let mut instances = instances.iter().copied();
-    // A node can have several instances of a unique clone, and its history shows which one stopped.
-    let stops = instances.clone().filter(|_| *task == Task::Stop);
-    let stops = stops.filter_map(|rsc| Some((unique_stop_time(cluster, rsc, node)?, rsc)));
-    if let Some((_, rsc)) = stops.max() {
-        return Some(rsc);
-    }
     let Some(active) = instances.clone().find(|rsc| cluster[*rsc].running_on.contains(&node))
     else {
         // A stopped anonymous instance is not tied to a node, so any inactive instance can
@@ -155,8 +168,8 @@ fn subject_on(
     (has_effect && is_settled).then_some(active)
 }
 
-/// When an instance of a unique clone was stopped on a node, unless it is active there again.
-fn unique_stop_time(cluster: &Cluster, rsc: RscIdx, node: NodeIdx) -> Option<i64> {
+/// The stop of a unique clone's instance on a node, unless it is active there again.
+fn unique_stop(cluster: &Cluster, rsc: RscIdx, node: NodeIdx) -> Option<&HistoryEntry> {
     if !cluster.is_unique_clone(cluster.uber_parent(rsc)) || cluster[rsc].running_on.contains(&node)
     {
         return None;
@@ -164,8 +177,7 @@ fn unique_stop_time(cluster: &Cluster, rsc: RscIdx, node: NodeIdx) -> Option<i64
     (cluster.histories.for_resource(&cluster[node].name, &cluster[rsc].id))
         .flat_map(RscHistory::entries)
         .map(|entry| &cluster.histories[entry])
-        .filter(|entry| entry.task == Some(Task::Stop))
-        .find_map(|entry| entry.last_change)
+        .find(|entry| entry.task == Some(Task::Stop) && entry.last_change.is_some())
 }
 
 fn collect_primitives(cluster: &Cluster, rsc: RscIdx, into: &mut Vec<RscIdx>) {

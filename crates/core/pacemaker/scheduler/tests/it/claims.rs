@@ -266,3 +266,25 @@ fn an_instance_is_promoted_until_its_demotion_has_a_result() {
     assert!(!small.actions().iter().any(|it| it.contains("_start_0 ")), "{:?}", small.actions());
     assert_sequence(&small, &["db_demote_0", "db_promote_0"]);
 }
+
+/// [CLAIM-10]
+#[test]
+fn an_owed_post_stop_names_the_unique_instances_that_one_transition_has_stopped() {
+    let ran = |id, task| entry(id, task, 0).replace("id=\"db\"", &format!("id='{id}'"));
+    let mut history = Document::parse(ran("db:0", "start").as_bytes()).unwrap();
+    let root = history.root().id();
+    OwedNotification { task: Task::Stop, nodes: "two" }.write(&mut history, root);
+    let earlier = ran("db:3", "stop").replace("1:1:0:", "1:0:0:").replace("1699999", "1699998");
+    let meta = [("notify", "true"), ("globally-unique", "true"), ("clone-max", "4")];
+    let plan = without_probes(2)
+        .resource(&collective("clone", "dbs", &meta, &primitive("db", &[], "")))
+        .attribute(1, "standby", "on")
+        .history(0, history.to_text(Form::UNFORMATTED))
+        .history(1, [ran("db:1", "stop"), ran("db:2", "stop"), earlier].concat())
+        .status(PLANNED)
+        .plan();
+    let mut actions = plan.graph().synapses.iter().map(|synapse| &synapse.actions[0]);
+    let notification =
+        actions.find(|it| it.header.key.ends_with("db:0_post_notify_stop_0")).unwrap();
+    assert_eq!(notification.meta("notify_stop_resource").map(str::trim), Some("db:1 db:2"));
+}

@@ -244,3 +244,18 @@ fn the_target_of_a_failed_migration_is_probed_for_the_other_members() {
         );
     }
 }
+
+/// [MIGRATE-9]
+#[test]
+fn no_end_of_a_failed_migration_is_the_expected_instance() {
+    let is_started = |planner| {
+        let ends = "migrate_source='one' migrate_target='two' interval=";
+        let small = cluster(2)
+            .primitive("vm", &[MIGRATABLE, ("multiple-active", "stop_unexpected")], "")
+            .constraint(&ban("vm", "one"))
+            .history(0, entry("vm", "migrate_to", 1).replace("interval=", ends))
+            .history(1, entry("vm", "monitor", 7).replace("1699999000", "1699998000"));
+        does(&small.status(planner), "vm_start_0 two")
+    };
+    assert_eq!([is_started(""), is_started(PLANNED)], [false, true]);
+}
