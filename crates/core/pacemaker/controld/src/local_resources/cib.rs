@@ -97,6 +97,7 @@ impl LocalResources {
                 .claims
                 .get(&op.rsc)
                 .is_some_and(|it| it.role == claims::Role::Promoted),
+            is_connection: agent.is_connection(),
         }
     }
 
@@ -121,6 +122,7 @@ impl LocalResources {
             dc_feature_set: &self.controller_state.dc_feature_set,
             has_early_systole_dc: self.controller_state.has_early_systole_dc,
             is_promoted: false,
+            is_connection: false,
         };
         let writer = agent
             .map_or(without_metadata, |agent| self.entry_writer(agent, op, DIRECT_REPLY_ORIGIN));

@@ -1,5 +1,7 @@
 //! [LRM-4] Writes an action as a history entry, `<lrm_rsc_op>`.
 
+use std::borrow::Cow;
+
 use agents::{Metadata, Parameter, Uniqueness};
 use cib_status::{MAY_BE_PROMOTED, Record, Times};
 use ha_xml::{Escaping, NodeId};
@@ -29,6 +31,8 @@ pub(crate) struct EntryWriter<'a> {
     pub(crate) has_early_systole_dc: bool,
     /// The resource's claim has the promoted role.
     pub(crate) is_promoted: bool,
+    /// The resource is the connection to a remote or guest node.
+    pub(crate) is_connection: bool,
 }
 
 impl EntryWriter<'_> {
@@ -54,6 +58,21 @@ impl EntryWriter<'_> {
         self.add_as(xml, parent, op, (task, ids, reason));
     }
 
+    /// [SCHED-75] Adds `addr` to the metadata of a remote node's connection. It takes precedence over
+    /// `server`, but the agent does not declare it, so its change would only cause a reload.
+    fn with_address<'m>(self, metadata: &'m Metadata, op: &Op) -> Cow<'m, Metadata> {
+        let mut metadata = Cow::Borrowed(metadata);
+        if self.is_connection && op.meta("container").is_none() {
+            let (name, uniqueness) = ("addr".to_owned(), Uniqueness::Unique);
+            metadata.to_mut().parameters.push(Parameter {
+                name,
+                uniqueness,
+                ..Parameter::default()
+            });
+        }
+        metadata
+    }
+
     fn add_as(
         self,
         xml: &mut XmlBuilder,
@@ -67,7 +86,8 @@ impl EntryWriter<'_> {
         }
         // If there are two entries, only the second gets the digests.
         if let Some((entry, metadata)) = entry.zip(self.metadata) {
-            for (name, value) in digests(op, metadata, self.dc_feature_set, self.escaping(op)) {
+            let metadata = self.with_address(metadata, op);
+            for (name, value) in digests(op, &metadata, self.dc_feature_set, self.escaping(op)) {
                 xml.set_on(entry, name, &value);
             }
         }
@@ -275,6 +295,32 @@ pub(crate) fn is_state(exit: i32) -> bool {
 mod tests {
     use super::*;
 
+    /// [SCHED-75]
+    #[test]
+    fn a_new_addr_restarts_the_connection_of_a_remote_node_but_not_of_a_guest() {
+        let text = "<resource-agent name='remote'><version>1.1</version><parameters><parameter \
+            name='server'/></parameters><actions><action name='reload-agent'/></actions></resource-agent>";
+        let metadata = Metadata::parse(agents::Standard::Ocf, text).expect("metadata").metadata;
+        let writer = EntryWriter {
+            node: "n1",
+            origin: "test",
+            metadata: None,
+            dc_feature_set: "3.19.6",
+            has_early_systole_dc: false,
+            is_promoted: false,
+            is_connection: true,
+        };
+        for (meta, expected) in
+            [("CRM_meta_timeout", "addr server"), ("CRM_meta_container", "server")]
+        {
+            let mut op = Op::default();
+            op.parameters.insert(meta.into(), "1".into());
+            let all =
+                digests(&op, &writer.with_address(&metadata, &op), "3.19.6", Escaping::Current);
+            assert_eq!((all[0].0, all[0].1.trim()), ("op-force-restart", expected));
+        }
+    }
+
     #[test]
     fn only_an_early_systole_dc_gets_the_current_escaping_at_an_old_feature_set() {
         let escaping = |version: &str| {
@@ -292,6 +338,7 @@ mod tests {
                 dc_feature_set: "3.16.1",
                 has_early_systole_dc: options.has_early_systole_dc,
                 is_promoted: false,
+                is_connection: false,
             };
             let mut op = Op::default();
             op.parameters.insert("crm_feature_set".into(), "3.16.1".into());

@@ -191,7 +191,9 @@ impl LocalResources {
         if mutant::active("LRM-1/remove") {
             return None;
         }
+        // [SCHED-100] A remote node can depend on a host whose shutdown is blocked.
         if controller_state.is_shutting_down
+            && !self.node.is_remote
             && *task == Task::Start
             && !mutant::active("LRM-1/weaken")
         {

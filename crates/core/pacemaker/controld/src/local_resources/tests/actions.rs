@@ -206,6 +206,16 @@ pub(super) fn nothing_begins_in_a_node_that_leaves_or_has_no_cluster() {
     assert_eq!(bench.exit_agent(0), "web stop");
 }
 
+/// [SCHED-100]
+#[test]
+fn a_host_that_shuts_down_still_starts_resources_on_a_remote_node() {
+    let mut bench = Bench::new();
+    bench.resources.node.is_remote = true;
+    bench.set_state(|controller_state| controller_state.is_shutting_down = true);
+    bench.execute("start", "");
+    assert_eq!(bench.exit_agent(0), "web start");
+}
+
 #[test]
 fn an_incomplete_resource_definition_is_refused() {
     let mut bench = Bench::new();
