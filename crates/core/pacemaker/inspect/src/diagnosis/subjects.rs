@@ -164,11 +164,18 @@ impl Diagnosis {
     fn blocked_shutdown(&self, node: NodeIdx) -> Option<Cause> {
         let (plan, name) = (&self.plan, &self.plan[node].name);
         let is_waiting = plan[node].online && plan[node].shutdown && !plan[node].maintenance;
-        let mut active = plan[node].running.iter().map(|rsc| &plan[*rsc]).filter(|_| is_waiting);
-        let blocked =
-            active.find(|it| it.is(RscFlags::BLOCKED) && !it.is(RscFlags::MAINTENANCE))?;
-        let id = &blocked.def.id;
-        let text = format!("{name} cannot complete its shutdown, because {id} is blocked there");
+        // [SCHED-100] A blocked resource on a remote node keeps its connection on the host.
+        let hosted = plan[node].running.iter().filter(|rsc| plan[**rsc].is_remote_connection);
+        let remotes = hosted.filter_map(|rsc| plan.node_named(&plan[*rsc].id));
+        let nodes = std::iter::once(node).chain(remotes.filter(|it| plan.is_remote_node(*it)));
+        let mut active =
+            nodes.flat_map(|at| plan[at].running.iter().map(move |rsc| (at, &plan[*rsc])));
+        let (at, blocked) = active.find(|(_, it)| {
+            is_waiting && it.is(RscFlags::BLOCKED) && !it.is(RscFlags::MAINTENANCE)
+        })?;
+        let (id, place) = (&blocked.def.id, &plan[at].name);
+        let text =
+            format!("{name} cannot complete its shutdown, because {id} is blocked on {place}");
         let remedy = format!("Run `systole why {id}`.");
         Some(Cause::new("node", text).with_node_origin(plan, node).with_remedy(remedy))
     }

@@ -355,8 +355,11 @@ impl Cluster {
             self[rsc].flags.insert(RscFlags::FAILED | RscFlags::STOP_IF_FAILED);
         } else if self.options.fencing_enabled {
             let connection = self[node].connection;
+            // [REM-36] No attempt is made to start a held connection.
+            let mut holds = self.verdict.holds.iter();
             if self[node].is_remote()
                 && connection.is_some_and(|rsc| !self[rsc].is(RscFlags::FAILED))
+                && !holds.any(|hold| hold.covers(&Task::Connect, &self[node].name))
             {
                 self[node].unseen = true;
                 reason = format!(

@@ -50,6 +50,7 @@ fn a_held_connection_is_not_recovered_instead_of_a_fencing() {
     for small in [lost(hold), readdressed().status(hold)] {
         assert!(is_fenced(&small), "{:?}", small.actions());
         assert!(!small.actions().iter().any(|it| it.starts_with("far_start_0")));
+        assert!(!format!("{:?}", small.plan().fence_reports()).contains("revoked"));
         assert_sequence(&small, &["stonith-far-reboot", "db_start_0"]);
     }
 }

@@ -126,6 +126,6 @@ fn a_blocked_shutdown_names_the_resource() {
         transition-key='2:1:0:x'/></lrm_resource></lrm_resources></lrm></node_state></status></cib>";
     let diagnosis = diagnose(&Document::parse(cib.as_bytes()).unwrap());
     let answer = diagnosis.explain(Subject::Node(diagnosis.plan().node_order[0]));
-    assert!(answer.answer.contains("because db is blocked there"), "{}", answer.answer);
+    assert!(answer.answer.contains("because db is blocked on n1"), "{}", answer.answer);
     assert!(answer.next_step.contains("systole why db"), "{}", answer.next_step);
 }
