@@ -53,7 +53,9 @@ pub(crate) fn drop_unfinished_shutdowns(input: &mut Document, doubts: &Doubts) {
         let is_remote_down =
             node.is_remote() && (!node.is_member() || doubts.has_no_host(node.id()));
         let is_running = node.is_member() && node.has_controller();
-        is_remote_down || (node.expected() == Some("member") && !is_running)
+        // No DC has written such a state, so none has seen the end of the node's shutdown.
+        let is_unseen = !node.is_remote() && node.0.attr("in_ccm").is_none();
+        is_remote_down || is_unseen || (node.expected() == Some("member") && !is_running)
     });
     let requests = lost.flat_map(|node| node.attributes(|name| name == "shutdown"));
     for request in requests.map(NodeRef::id).collect::<Vec<_>>() {
@@ -182,6 +184,21 @@ pub(crate) mod tests {
             Entry::all_in(cib.root()).count() == 3
         };
         assert_eq!([5, 5, 6].map(&mut is_added), [true, true, false]);
+    }
+
+    #[test]
+    fn a_request_alone_does_not_show_that_a_node_has_shut_down() {
+        for (state, expected) in [("", "0"), ("in_ccm='0' crmd='0' expected='down'", "9")] {
+            let cib = format!(
+                "<cib><configuration/><status><node_state id='1' {state}><transient_attributes \
+                 id='1'><instance_attributes id='s'><nvpair id='p' name='shutdown' value='9'/>\
+                 </instance_attributes></transient_attributes></node_state></status></cib>"
+            );
+            let mut cib = Document::parse(cib.as_bytes()).unwrap();
+            let doubts = Doubts::of(&cib);
+            drop_unfinished_shutdowns(&mut cib, &doubts);
+            assert_eq!(cib.root().descendants().find_map(|it| it.attr("value")), Some(expected));
+        }
     }
 
     #[test]

@@ -426,6 +426,7 @@ const RARE_SITUATIONS: &[(u64, &str)] = &[
     (230_955, "[SCHED-100] a frozen resource keeps a connection on a host that shuts down"),
     (248_931, "[SCHED-78] an abort precedes the fencing of an unseen remote node"),
     (254_787, "[MIGRATE-9] a migration fails with stop_unexpected"),
+    (262_104, "[CTRL-34] a new DC knows only the shutdown request of a lost node"),
     (209_875, "[SCHED-56] a node is fenced while a cloned group starts"),
     (50_767_073_226, "the only other member runs no Pacemaker, so a fencing fails"),
     (50_767_073_531, "[CLAIM-10] a start outlives the executor and the controller"),
