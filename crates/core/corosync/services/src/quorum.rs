@@ -67,13 +67,13 @@ impl Quorum {
         self.out.pop_front()
     }
 
-    /// [VQ-17] Sets the idle members that notifications report. If a member becomes idle between
+    /// [VQ-17] Sets the idle members that notifications report. If they change between
     /// two synchronizations, the clients that track this get the current view again.
     pub(crate) fn set_idle_nodes(&mut self, idle: &BTreeSet<Node>) {
         if self.idle == *idle {
             return;
         }
-        let has_news = !idle.is_subset(&self.idle) && self.view.ring == self.ring;
+        let has_news = self.view.ring == self.ring;
         self.idle.clone_from(idle);
         for conn in self.trackers() {
             if has_news && self.clients.get(&conn).is_some_and(|it| it.wants_idle_nodes) {

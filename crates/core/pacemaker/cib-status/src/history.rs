@@ -67,7 +67,7 @@ impl<'a> History<'a> {
         let claims = self.entries().filter(|it| it.claim().is_some());
         let targets = own.map(|it| (it, it.migration_target()));
         let mut all = targets.chain(claims.map(|it| (it, it.0.attr(MIGRATING_TO))));
-        all.find_map(|(entry, target)| Some((entry, target?)))
+        all.find_map(|(entry, target)| Some((entry, target.filter(|it| !it.is_empty())?)))
     }
 
     /// The entries, in no particular order.

@@ -224,7 +224,12 @@ impl Fencer {
                     engine.set_idle_members(now, idle.iter().map(|node| node.0).collect());
                 }
             }
-            Event::Congested(_) | Event::NodeList { .. } | Event::Idle(_) => {}
+            Event::Idle(idle) => {
+                if let Some(engine) = &mut self.engine {
+                    engine.update_idle_members(idle.iter().map(|node| node.0).collect());
+                }
+            }
+            Event::Congested(_) | Event::NodeList { .. } => {}
             Event::StartFailed { why } => {
                 self.log_and_exit(
                     exit::FATAL,

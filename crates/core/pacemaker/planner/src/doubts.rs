@@ -39,6 +39,7 @@ impl Doubts {
         let unreachable = unreachable::find(cib, unpack_options, &unseen);
         verdict.unreachable = &unreachable.assumed_empty | &unreachable.to_fence;
         verdict.unseen.clone_from(&unseen);
+        permitted.update_active(cib.root(), notable);
         let mut banned_from = |node: &str| {
             let banned = permitted.banned_from(node, &constraints);
             verdict.banned.insert(node.to_owned(), banned.clone());

@@ -3,11 +3,15 @@
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 
-use ha_xml::Document;
+use cib_status::nodes;
+use ha_xml::{Document, NodeRef};
 use pcmk_types::boolean::is_true;
 use pcmk_types::key::clone_strip;
 use sched_model::{Cluster, RscFlags, UnpackOptions};
 use scheduler::{Plan, Reach};
+
+use crate::notable::Notable;
+use crate::status::{is_unprobed, may_be_active};
 
 /// Reads the constraints when they are first needed, because most inputs have no node in doubt.
 pub(crate) struct Constraints<'a> {
@@ -51,27 +55,49 @@ impl<'a> Constraints<'a> {
     }
 }
 
-/// For each remote node without a host, the primitives that were allowed there at any time since it
-/// lost its host. A ban that is added later does not stop what the node may be running.
+/// What remote nodes may be running despite a ban, which stops nothing by itself.
 #[derive(Debug, Default)]
-pub(crate) struct Permitted(BTreeMap<String, BTreeSet<String>>);
+pub(crate) struct Permitted {
+    /// For each node without a host, the primitives that were allowed there at any time since it
+    /// lost its host.
+    allowed: BTreeMap<String, BTreeSet<String>>,
+    /// For each node, the histories that may have been active when they last had a result.
+    active: BTreeMap<String, BTreeSet<String>>,
+}
 
 impl Permitted {
+    /// Remembers the active resources, because a new connection erases their entries (REM-4).
+    pub(crate) fn update_active(&mut self, cib: NodeRef<'_>, notable: &Notable) {
+        let mut earlier = std::mem::take(&mut self.active);
+        for node in nodes(cib).filter(|node| node.is_remote()) {
+            let mut ids = earlier.remove(node.id()).unwrap_or_default();
+            ids.retain(|id| node.history(id).is_some_and(is_unprobed));
+            ids.extend(notable.on(node).filter(|it| may_be_active(*it)).map(|it| it.id().into()));
+            if !ids.is_empty() {
+                self.active.insert(node.id().to_owned(), ids);
+            }
+        }
+    }
+
     /// The primitives that the cluster cannot have started on a remote node.
     pub(crate) fn banned_from(
         &mut self,
         node: &str,
         constraints: &Constraints<'_>,
     ) -> BTreeSet<String> {
-        let permitted = self.0.entry(node.to_owned()).or_default();
+        let permitted = self.allowed.entry(node.to_owned()).or_default();
         let (runs, others): (BTreeMap<_, _>, BTreeMap<_, _>) =
             constraints.reach_on(node).into_iter().partition(|(_, reach)| *reach == Reach::Start);
         permitted.extend(runs.into_keys());
-        others.into_keys().filter(|id| !permitted.contains(id)).collect()
+        let mut banned: BTreeSet<_> = others.into_keys().collect();
+        for id in self.active.get(node).into_iter().flatten() {
+            banned.remove(clone_strip(id));
+        }
+        &banned - permitted
     }
 
     pub(crate) fn retain(&mut self, is_in_doubt: impl Fn(&str) -> bool) {
-        self.0.retain(|node, _| is_in_doubt(node));
+        self.allowed.retain(|node, _| is_in_doubt(node));
     }
 }
 

@@ -1,6 +1,7 @@
 //! [REM-36] Remote nodes whose address has changed while resources may be active on them.
 
-use std::collections::BTreeSet;
+use std::cell::LazyCell;
+use std::collections::{BTreeMap, BTreeSet};
 
 use cib_status::{Held, History, Hold, NodeState, Selection, nodes, remote_address};
 use ha_xml::{Document, NodeRef};
@@ -19,9 +20,14 @@ pub(crate) fn holds(
     unpack_options: UnpackOptions,
     constraints: &Constraints<'_>,
 ) -> Vec<Hold> {
+    let resources = cib.root().child("configuration").and_then(|it| it.child("resources"));
+    let connections = LazyCell::new(|| {
+        let all = resources.into_iter().flat_map(NodeRef::descendants).map(History);
+        all.filter(|it| it.is_connection()).map(|it| (it.id(), it.0)).collect::<BTreeMap<_, _>>()
+    });
     let hold = |node: NodeState<'_>| {
         let (name, former) = (node.id(), node.0.attr(NodeState::ADDRESS)?);
-        configured_address(cib.root(), name).filter(|address| address != former)?;
+        configured_address(*connections.get(name)?, name).filter(|address| address != former)?;
         let is_at_stake = |it: History<'_>| {
             may_be_active(it)
                 && !it.is_fence_device()
@@ -39,10 +45,8 @@ pub(crate) fn holds(
     nodes(cib.root()).filter(|node| node.is_remote()).filter_map(hold).collect()
 }
 
-/// `None` for a guest, and if rules, references, secrets or a template may set the address.
-fn configured_address(cib: NodeRef<'_>, node: &str) -> Option<String> {
-    let mut all = cib.child("configuration")?.child("resources")?.descendants().map(History);
-    let History(primitive) = all.find(|it| it.is_connection() && it.id() == node)?;
+/// `None` if rules, references, secrets or a template may set the address.
+fn configured_address(primitive: NodeRef<'_>, node: &str) -> Option<String> {
     let parameters = Parameters::of(primitive).filter(|_| primitive.attr("template").is_none())?;
     let (server, port) = parameters.address(node);
     Some(remote_address(server, port))

@@ -188,6 +188,32 @@ pub(crate) mod tests {
         }
     }
 
+    /// [PLAN-2]
+    #[test]
+    fn a_ban_does_not_end_the_hold_for_a_resource_whose_start_was_erased() {
+        for (rc, is_held) in [(0, true), (7, false)] {
+            let mut planner = crate::Planner::default();
+            let mut holds = |entry: &str, remote: &str| {
+                let cib = format!(
+                    "<cib><configuration><resources><primitive id='far' class='ocf' \
+                     provider='pacemaker' type='remote'/><primitive id='db' class='lsb' type='db'/>\
+                     </resources><constraints><rsc_location id='l' rsc='db' node='far' \
+                     score='-INFINITY'/></constraints></configuration><status><node_state id='far' \
+                     remote_node='true' in_ccm='{remote}'><lrm><lrm_resources><lrm_resource id='db'>\
+                     {entry}</lrm_resource></lrm_resources></lrm></node_state></status></cib>"
+                );
+                let cib = ha_xml::Document::parse(cib.as_bytes()).expect("XML");
+                let input = planner.prepare(cib, sched_model::UnpackOptions::default());
+                input.doubts.holds().iter().any(|hold| hold.covers(&Task::Start, "db"))
+            };
+            let probe = format!(
+                "<lrm_rsc_op id='db_last_0' operation='monitor' interval='0' rc-code='{rc}' call-id='3'/>"
+            );
+            holds(&probe, "5");
+            assert_eq!([holds("", "5"), holds("", "0")], [is_held; 2], "{rc}");
+        }
+    }
+
     #[test]
     fn a_resource_that_was_always_banned_does_not_wait_for_a_remote_node() {
         let waits = |planner: &mut crate::Planner, constraint: &str| {

@@ -413,4 +413,9 @@ fn only_a_client_that_asks_is_notified_of_a_clean_shutdown() {
     assert_eq!(Vec::from_iter(model.events(1, 1).into_iter().map(idle)), [Some(vec![Node(2)])]);
     assert_eq!(model.events(1, 2), []);
     assert_eq!([1, 2].map(|node| model.services(node).is_idle()), [false, true]);
+
+    model.input(2, Input::Closed(Conn(8)));
+    join(&mut model, 2, 9, 21, "crmd\0");
+    model.settle();
+    assert_eq!(Vec::from_iter(model.events(1, 1).into_iter().map(idle)), [Some(vec![])]);
 }

@@ -151,7 +151,7 @@ impl Scheduler<'_> {
         for state in &observed.idle {
             let element = state.root();
             let name = element.attr("uname").unwrap_or_default();
-            let text = format!("Node {name} has run no resources since it booted");
+            let text = format!("Node {name} has run no resources since its boot or clean shutdown");
             self.rt.log(Level::Notice, text);
             let node = element.xml_id().and_then(|id| id.parse().ok());
             node.into_iter().for_each(|node| self.nodes.roster_mut().mark_down(node));

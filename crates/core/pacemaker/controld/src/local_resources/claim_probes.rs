@@ -22,7 +22,7 @@ impl LocalResources {
         configured_agent: Option<Agent>,
     ) -> Option<(Agent, Parameters)> {
         let claim = self.claims.get(&probe.rsc).filter(|_| probe.is_probe())?;
-        if agent_of(claim) != *agent || agent.is_connection() || mutant::active("CLAIM-5/weaken") {
+        if agent_of(claim) != *agent || mutant::active("CLAIM-5/weaken") {
             return None;
         }
         let mut configured = probe.agent_parameters();
@@ -30,6 +30,13 @@ impl LocalResources {
         let mut base = probe.parameters.clone();
         base.remove(OP_PARAMETERS);
         let claimed = for_instance(&base, &claim.parameters, &probe.action);
+        if agent.is_connection() {
+            // [SCHED-75] The probe finds the open connection, whatever address is configured now.
+            if probe.meta("container").is_none() {
+                probe.parameters = claimed;
+            }
+            return None;
+        }
         if let Some(other) = configured_agent.filter(|it| it != agent && !it.is_connection()) {
             return Some((other, std::mem::replace(&mut probe.parameters, claimed)));
         }

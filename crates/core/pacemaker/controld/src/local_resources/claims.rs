@@ -126,9 +126,8 @@ impl LocalResources {
         let entry = ClaimEntry { is_promoted, is_refreshed: claim.state == State::Refreshed };
         let entry = entry.write(xml.document_mut(), resource, rsc, &self.host.name, seconds(now));
         // After a refresh, the claim's state no longer shows whether `migrate_to` has ended.
-        if let Some(migration) = &claim.migration {
-            xml.set_on(entry, MIGRATING_TO, &migration.target);
-        }
+        // An empty value replaces the target of an earlier migration.
+        xml.set_on(entry, MIGRATING_TO, claim.migration.as_ref().map_or("", |it| &it.target));
     }
 
     /// Restores the entry of a migration that has ended. The resource may be on its target.

@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use cib_status::ClaimEntry;
 use claims::State;
 use pcmk_types::codes::LegacyCode;
+use pcmk_types::key::op_key;
 use pcmk_types::{ExecStatus, Task, ocf};
 use sansio::Now;
 use sansio::edge::Level;
@@ -94,12 +95,20 @@ impl LocalResources {
         };
         self.write_claims_of(now, &claimed);
         let is_claim = ClaimEntry::PREDICATE;
+        // The entry of a migration stays only while the claim has it. An older one would seem to
+        // lack its stop.
+        let migrated = claimed
+            .iter()
+            .filter(|id| self.claims.get(id).is_some_and(|it| it.migration.is_some()));
+        let entries = migrated.filter_map(|id| quoted(&op_key(id, &Task::MigrateTo, 0)));
+        let is_migration: String =
+            entries.flat_map(|id| [" or (@call-id='0' and @id=".into(), id, ")".into()]).collect();
         let xpath = match (claimed.is_empty(), rsc) {
             (true, None) => format!("/cib/status/node_state[@uname={node}]/lrm"),
             (true, Some(_)) => path,
             (false, _) => format!(
                 "{path}[not(lrm_rsc_op[{is_claim}])] | {path}[lrm_rsc_op[{is_claim}]]\
-                 /lrm_rsc_op[not({is_claim} or (@operation='migrate_to' and @call-id='0'))]"
+                 /lrm_rsc_op[not({is_claim}{is_migration})]"
             ),
         };
         let multiple = rsc.is_none() || !claimed.is_empty();

@@ -274,6 +274,11 @@ impl Engine {
         }
     }
 
+    /// Sets the idle members after a controller has started or shut down, which is no reboot.
+    pub fn update_idle_members(&mut self, idle: BTreeSet<u32>) {
+        self.watchdog.set_idle(idle, &self.nodes);
+    }
+
     pub fn set_quorum(&mut self, now: Now, quorate: bool) {
         self.watchdog.set_quorum(now, quorate);
     }

@@ -109,7 +109,7 @@ pub enum Event {
         /// The members that have run no resource manager since they booted, as far as is known.
         idle: Vec<Node>,
     },
-    /// [VQ-17] The idle members, after one has become idle without a change of the view.
+    /// [VQ-17] The idle members, after they have changed without a change of the view.
     Idle(Vec<Node>),
     /// The send queue has become congested, or has recovered. New work should wait during
     /// congestion.

@@ -137,11 +137,11 @@ impl QuorumClient {
     ) -> Result<(), Malformed> {
         let Notification { quorate, ring_seq, members, idle } =
             Notification::decode_strict(&frame.body)?;
-        let idle = idle.unwrap_or_default();
+        let (has_idle_list, idle) = (idle.is_some(), idle.unwrap_or_default());
         // [VQ-17] Applying the same view again would make a member of a node that was just fenced.
         let is_repeated =
             self.ring_seq.replace(ring_seq) == Some(ring_seq) && quorate == self.quorate;
-        if is_repeated && !idle.is_empty() && self.state == State::Running {
+        if is_repeated && has_idle_list && self.state == State::Running {
             shared.event(Event::Idle(idle));
             return Ok(());
         }

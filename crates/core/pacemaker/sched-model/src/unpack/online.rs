@@ -91,7 +91,7 @@ impl Cluster {
             }
             self.fence_node(node, "fencing was requested", false);
         } else if expected_down {
-            if self.pending_too_long(member, online) {
+            if !self.is_idle_with_only_watchdog(node) && self.pending_too_long(member, online) {
                 let reason = "peer pending timed out on joining the process group";
                 self.fence_node(node, reason, false);
             } else if member > 0 || online > 0 {
@@ -123,6 +123,13 @@ impl Cluster {
     fn termination_requested(&self, node: NodeIdx) -> bool {
         let Some(value) = self.own_attr(node, "terminate") else { return false };
         parse_boolean(value).unwrap_or_else(|| integer(value).is_some_and(|when| when > 0))
+    }
+
+    /// [SCHED-102] A watchdog cannot fence a member without a fencer, and an idle one delays nothing.
+    fn is_idle_with_only_watchdog(&self, node: NodeIdx) -> bool {
+        let mut devices = self.resources.iter().filter(|it| it.is(RscFlags::FENCE_DEVICE));
+        self.verdict.idle_nodes.contains(&*self[node].name)
+            && devices.all(|it| it.def.attr("type") == Some("fence_watchdog"))
     }
 
     /// Whether `node-pending-timeout` has expired for a member whose controller has not joined.

@@ -84,7 +84,10 @@ fn order_after_unfencing(
     }
     let unfence = cluster.fence_op(node, Some("on"), true, None, false);
     cluster.actions.order(unfence, action, relation);
-    if !is_unfenced(cluster, node) {
+    // [SCHED-103] The input has no attributes of such a node, so each transition would unfence it.
+    let is_unseen =
+        cluster.verdict.is_planned && cluster.is_remote_node(node) && cluster[node].unseen;
+    if !is_unfenced(cluster, node) && !is_unseen {
         let reason = format!("required by {} {}", cluster[rsc].id, cluster.actions[action].task);
         cluster.trigger_unfencing(None, Some(node), &reason, None);
     }

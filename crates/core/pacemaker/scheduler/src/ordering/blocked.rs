@@ -43,6 +43,7 @@ impl Orderer<'_> {
         let is_unblocked = |child: &RscIdx| {
             let found = self.cluster.latest_action(*child, &task, None);
             found.is_none_or(|found| self.cluster.actions[found].is(ActionFlags::RUNNABLE))
+                || starts && self.is_running_group(*child)
         };
         if self.cluster[rsc].children.iter().any(is_unblocked) {
             return;
@@ -57,6 +58,18 @@ impl Orderer<'_> {
             let blocked = if promotes { Task::Promote } else { Task::Start };
             self.block_task(colocation.dependent, &blocked, reason);
         }
+    }
+
+    /// [SCHED-101] Whether the members of a cloned group keep running. A one-way order can block
+    /// the group's start without affecting them.
+    fn is_running_group(&self, rsc: RscIdx) -> bool {
+        let keeps_running = |member: &RscIdx| {
+            let start = self.cluster.latest_action(*member, &Task::Start, None);
+            let flags = ActionFlags::RUNNABLE | ActionFlags::OPTIONAL;
+            start.is_some_and(|it| self.cluster.actions[it].flags.contains(flags))
+        };
+        let members = &self.cluster[rsc].children;
+        self.cluster.verdict.is_planned && !members.is_empty() && members.iter().all(keeps_running)
     }
 
     /// [SCHED-34] Blocks what follows a start or promotion that was found to be unrunnable only

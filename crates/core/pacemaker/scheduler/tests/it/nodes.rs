@@ -66,3 +66,20 @@ fn messages_precede_the_scores() {
     assert!(printed(true).starts_with(noticed), "{}", printed(true));
     assert!(printed(false).starts_with("pcmk__primitive_assign"), "{}", printed(false));
 }
+
+/// [SCHED-102]
+#[test]
+fn an_idle_member_is_not_fenced_for_its_pending_timeout_by_a_watchdog() {
+    for (agent, idle, is_fenced) in
+        [("fence_watchdog", "two", false), ("fence_watchdog", "", true), ("fence_x", "two", true)]
+    {
+        let small = TestCluster::of(2)
+            .fencing()
+            .option("node-pending-timeout", "20s")
+            .resource(&format!("<primitive id='watchdog' class='stonith' type='{agent}'/>"))
+            .state(1, "in_ccm='5' crmd='0' join='down' expected='down'")
+            .status(&format!("<planner idle-nodes='{idle}'/>"));
+        let fencing = "stonith-two-reboot two".to_owned();
+        assert_eq!(small.actions().contains(&fencing), is_fenced, "{agent} {idle}");
+    }
+}

@@ -301,3 +301,19 @@ fn a_minimum_does_not_change_the_kind_of_an_order() {
         }
     }
 }
+
+/// [SCHED-101]
+#[test]
+fn a_one_way_order_stops_no_dependent_of_a_running_cloned_group() {
+    let clone = |id, role, inner: &str| collective("clone", id, &[("target-role", role)], inner);
+    let group = collective("group", "g", &[], &primitive("a", &[], ""));
+    let small = without_probes(1)
+        .resource(&clone("first", "Stopped", &primitive("f", &[], "")))
+        .resource(&clone("then", "Started", &group))
+        .primitive("app", &[], "")
+        .constraint("<rsc_order id='o' first='first' then='then' symmetrical='false'/>")
+        .constraint("<rsc_colocation id='c' rsc='app' with-rsc='then' score='INFINITY'/>")
+        .status(PLANNED);
+    assert_eq!(changes(&small), [""; 0], "neither may start");
+    assert_eq!(changes(&small.ran(0, "a", "start", 0).ran(0, "app", "start", 0)), [""; 0]);
+}

@@ -448,6 +448,20 @@ fn a_cleanup_leaves_the_connection_open() {
     on_connection(&mut kit, "monitor", "");
     notify(&mut kit, "lrmd_rsc_poke", "");
     assert_eq!(results(&kit, "far_monitor_0", 0, 0), 1);
+    // [SCHED-75] The probe has lacked `server`, but its entry has the digest of the start.
+    let digest = |kit: &Kit, key: &str| {
+        let updates = kit.sent.iter().filter_map(|(_, text)| Document::parse(text.as_bytes()).ok());
+        let digests = updates.filter_map(|update| {
+            let mut all = update.root().descendants();
+            all.find(|it| it.attr("operation_key") == Some(key))?
+                .attr("op-digest")
+                .map(String::from)
+        });
+        Vec::from_iter(digests).pop().expect(key)
+    };
+    let mut started = Kit::member();
+    connect(&mut started, "start", "");
+    assert_eq!(digest(&kit, "far_monitor_0"), digest(&started, "far_start_0"));
 }
 
 #[test]

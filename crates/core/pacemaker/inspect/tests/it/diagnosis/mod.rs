@@ -128,4 +128,19 @@ fn a_blocked_shutdown_names_the_resource() {
     let answer = diagnosis.explain(Subject::Node(diagnosis.plan().node_order[0]));
     assert!(answer.answer.contains("because db is blocked on n1"), "{}", answer.answer);
     assert!(answer.next_step.contains("systole why db"), "{}", answer.next_step);
+
+    // [SCHED-100] The same failure is on a remote node, whose connection runs on n1.
+    let far = "class='ocf' provider='pacemaker' type='remote'";
+    let cib = cib.replace("<resources>", &format!("<resources><primitive id='far' {far}/>"));
+    let host = format!(
+        "<lrm_resource id='far' {far}><lrm_rsc_op id='far_last_0' operation='start' \
+         operation_key='far_start_0' interval='0' call-id='1' rc-code='0' op-status='0' \
+         transition-key='1:1:0:x'/></lrm_resource></lrm_resources></lrm></node_state>\
+         <node_state id='far' uname='far' remote_node='true' in_ccm='5'><lrm id='far'>\
+         <lrm_resources><lrm_resource id='db'"
+    );
+    let cib = cib.replace("<lrm_resource id='db'", &host);
+    let diagnosis = diagnose(&Document::parse(cib.as_bytes()).unwrap());
+    let answer = diagnosis.explain(Subject::Node(diagnosis.plan().node_named("n1").unwrap()));
+    assert!(answer.answer.contains("because db is blocked on far"), "{}", answer.answer);
 }

@@ -152,11 +152,16 @@ fn a_failure_that_is_cleared_too_early_is_caught() {
     case.config.resources = vec![Resource { members, ..Resource::cloned("all") }];
     case.config.constraints.clear();
     set_property(&mut case.config, "stop-orphan-actions", "false");
-    assert_eq!(verdict(&case, &case.config), None);
-    sansio::mutant::set(Some("SCHED-46/remove"));
-    let found = verdict(&case, &case.config);
-    sansio::mutant::set(None);
-    assert_eq!(found, Some(Checker::Status));
+    // The seed decides whether the clearing overtakes the stop.
+    let mut found = Vec::new();
+    for seed in 1..=4 {
+        case.seed = seed;
+        assert_eq!(verdict(&case, &case.config), None);
+        sansio::mutant::set(Some("SCHED-46/remove"));
+        found.push(verdict(&case, &case.config));
+        sansio::mutant::set(None);
+    }
+    assert!(found.contains(&Some(Checker::Status)), "{found:?}");
 }
 
 /// [CTRL-40] The failed stop expires neither for the DC nor for the tools.
@@ -427,6 +432,11 @@ const RARE_SITUATIONS: &[(u64, &str)] = &[
     (248_931, "[SCHED-78] an abort precedes the fencing of an unseen remote node"),
     (254_787, "[MIGRATE-9] a migration fails with stop_unexpected"),
     (262_104, "[CTRL-34] a new DC knows only the shutdown request of a lost node"),
+    (266_483, "a refresh follows a migration whose source has stopped and started again"),
+    (267_675, "[PLAN-2] a ban follows the erasure of a remote node's history"),
+    (251_082, "[FENCE-33, SCHED-102] a watchdog resets a node that then boots only Corosync"),
+    (264_988, "[SCHED-101] a clone is colocated with a group that has a one-way order"),
+    (272_541, "[SCHED-103] a partition without quorum would unfence remote nodes endlessly"),
     (209_875, "[SCHED-56] a node is fenced while a cloned group starts"),
     (50_767_073_226, "the only other member runs no Pacemaker, so a fencing fails"),
     (50_767_073_531, "[CLAIM-10] a start outlives the executor and the controller"),

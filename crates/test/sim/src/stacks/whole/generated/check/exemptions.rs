@@ -244,6 +244,19 @@ const EXEMPTIONS: &[Exemption] = &[
         scope: Scope::Cluster,
         applies: |_, it| !it.config.is_on(&STOP_ORPHAN_RESOURCES),
     },
+    // It also leaves a surplus instance of a unique clone unmanaged.
+    Exemption {
+        gives_up: &[Notification],
+        scope: Scope::Itself,
+        applies: |truth, it| {
+            let own = truth.instances.iter().filter(|(_, instance)| instance.rsc == it.id());
+            let mut numbers = own.filter_map(|(id, _)| id.number);
+            // The default `clone-max` is lower by one while a node is being renamed.
+            let is_lowered = truth.episode.has_node_change && it.meta("clone-max").is_none();
+            let limit = it.limit(Role::Started) - usize::from(is_lowered);
+            !it.config.is_on(&STOP_ORPHAN_RESOURCES) && numbers.any(|it| it as usize >= limit)
+        },
+    },
     // A resource that requires unfencing cannot be probed or started without a device. Nor can a
     // connection that inherits the setting.
     Exemption {

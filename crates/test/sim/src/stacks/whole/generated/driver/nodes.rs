@@ -135,6 +135,8 @@ impl Driver {
         }
         if daemon == CONTROLLER {
             self.on_controller_state(node, "");
+            let mut nodes = self.truth.nodes.values();
+            self.truth.episode.has_restarted |= nodes.all(|it| it.controller_state.is_empty());
         }
         match status {
             Some(FATAL) => {

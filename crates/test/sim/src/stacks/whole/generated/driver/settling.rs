@@ -79,7 +79,9 @@ impl Driver {
         let version = status.version();
         let is_known =
             |config: &Rc<Config>| episode.configs.iter().any(|it| Rc::ptr_eq(it, config));
-        if !is_known(&versions[version]) && versions[..version].iter().any(is_known) {
+        // After a split, an earlier edit can have the higher epoch.
+        let is_from_join = episode.configs.len() == 1 || versions[..version].iter().any(is_known);
+        if !is_known(&versions[version]) && is_from_join {
             episode.configs.push(Rc::clone(&versions[version]));
             episode.affects_all = true;
         }

@@ -121,9 +121,7 @@ impl Prediction {
             }
             false if self.has_abort => "exempt: other actions after an attribute change",
             false if self.has_remote_returned(truth) => {
-                return Ok(
-                    "exempt: a remote node has returned, which plan has assumed to stay down",
-                );
+                "exempt: a remote node has returned, which plan has assumed to stay down"
             }
             false => return Err(format!("plan wrongly lists {needless:?}, and omits {missing:?}")),
         };
