@@ -84,6 +84,8 @@ pub const MUTANTS: &[&str] = &[
     "REM-8/weaken",
     "REM-16/remove",
     "REM-16/weaken",
+    "REM-36/remove",
+    "REM-36/weaken",
 ];
 
 /// A scheduler input, and what the DC needs to execute the resulting graph.
@@ -263,7 +265,7 @@ fn options_of(cib: &Document, unpack_options: UnpackOptions) -> ClusterOptions {
 #[cfg(all(test, debug_assertions))]
 #[test]
 fn every_mutant_is_found() {
-    let rules: [fn(); 13] = [
+    let rules: [fn(); 14] = [
         migrations::tests::an_earlier_arrival_does_not_answer_a_new_departure,
         corrections::tests::a_failed_probe_counts_as_not_running,
         expiry::tests::a_failure_does_not_expire_before_its_recovery,
@@ -274,6 +276,7 @@ fn every_mutant_is_found() {
         members::tests::a_member_without_a_controller_holds_only_what_it_may_run,
         migrations::tests::a_migrating_resource_is_not_started_elsewhere,
         migrations::tests::a_resource_may_run_on_its_lost_target,
+        readdressed::tests::a_new_address_is_not_connected_while_resources_may_run_at_the_former,
         remotes::tests::an_unprobed_resource_waits_while_its_remote_node_has_no_host,
         unprobed_targets::tests::a_migration_reaches_a_target_without_a_history,
         unprobed::tests::only_an_idle_node_with_missing_probes_is_unseen,

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use cib_status::{Held, History, Hold, NodeState, Selection, nodes, remote_address};
 use ha_xml::{Document, NodeRef};
+use sansio::mutant;
 use sched_model::UnpackOptions;
 
 use crate::options_of;
@@ -20,6 +21,9 @@ pub(crate) fn holds(
     unpack_options: UnpackOptions,
     constraints: &Constraints<'_>,
 ) -> Vec<Hold> {
+    if mutant::active("REM-36/remove") {
+        return Vec::new();
+    }
     let resources = cib.root().child("configuration").and_then(|it| it.child("resources"));
     let connections = LazyCell::new(|| {
         let all = resources.into_iter().flat_map(NodeRef::descendants).map(History);
@@ -27,7 +31,9 @@ pub(crate) fn holds(
     });
     let hold = |node: NodeState<'_>| {
         let (name, former) = (node.id(), node.0.attr(NodeState::ADDRESS)?);
-        configured_address(*connections.get(name)?, name).filter(|address| address != former)?;
+        let ignores_port = mutant::active("REM-36/weaken");
+        let is_new = |new: &String| new != former && !(ignores_port && former.starts_with(new));
+        configured_address(*connections.get(name)?, name).filter(is_new)?;
         let is_at_stake = |it: History<'_>| {
             may_be_active(it)
                 && !it.is_fence_device()
@@ -53,7 +59,7 @@ fn configured_address(primitive: NodeRef<'_>, node: &str) -> Option<String> {
 }
 
 #[cfg(test)]
-mod tests {
+pub(crate) mod tests {
     use pcmk_types::Task;
 
     use super::*;
@@ -76,7 +82,7 @@ mod tests {
     }
 
     #[test]
-    fn a_new_address_is_not_connected_while_resources_may_run_at_the_former() {
+    pub(crate) fn a_new_address_is_not_connected_while_resources_may_run_at_the_former() {
         let (former, fencing) = ("node_address='a'", "name='stonith-enabled' value='true'");
         assert!(is_held(former, "start", fencing));
         assert!(is_held("node_address='b port 7'", "start", fencing));

@@ -2,6 +2,7 @@
 //! pacemaker-remoted, and is named `remote::CLUSTER::REMOTED::TEST`. The tests in `pid_1` need no
 //! cluster.
 
+mod addresses;
 mod administration;
 mod basics;
 mod bundles;
