@@ -185,9 +185,16 @@ impl Plan {
             blocked.extend(self.blocked_by_orders());
         }
         // A one-way order blocks new instances, but leaves the active ones running.
-        let staying = primitives(self).into_iter().filter(|rsc| !self.ends_up_stopped(*rsc));
-        let staying: BTreeSet<_> = staying
-            .filter(|rsc| !blocked.is_empty() && self[self.uber_parent(*rsc)].as_clone().is_some())
+        // The next plan shows whether a resource that cannot move may stay where it is.
+        let may_stay = |rsc: &RscIdx| match self.ends_up_stopped(*rsc) {
+            true => {
+                self[*rsc].assigned_node().is_some_and(|it| !self[*rsc].running_on.contains(&it))
+            }
+            false => self[self.uber_parent(*rsc)].as_clone().is_some(),
+        };
+        let staying: BTreeSet<_> = primitives(self)
+            .into_iter()
+            .filter(|rsc| !blocked.is_empty() && may_stay(rsc))
             .flat_map(|rsc| self[rsc].running_on.iter().map(move |node| (&self[rsc].def.id, *node)))
             .collect();
         for (rsc, node, first) in blocked {

@@ -317,3 +317,23 @@ fn a_one_way_order_stops_no_dependent_of_a_running_cloned_group() {
     assert_eq!(changes(&small), [""; 0], "neither may start");
     assert_eq!(changes(&small.ran(0, "a", "start", 0).ran(0, "app", "start", 0)), [""; 0]);
 }
+
+/// [SCHED-39]
+#[test]
+fn a_resource_stays_if_a_one_way_order_blocks_its_move() {
+    for (symmetrical, stops) in [(false, 0), (true, 2)] {
+        let small = without_probes(2)
+            .primitive("first", &[("target-role", "Stopped")], "")
+            .primitive("db", &[], "")
+            .primitive("app", &[], "")
+            .constraint(&format!(
+                "<rsc_order id='o' first='first' then='db' symmetrical='{symmetrical}'/>"
+            ))
+            .constraint("<rsc_colocation id='c' rsc='app' with-rsc='db' score='INFINITY'/>")
+            .constraint(&location("db", "two", "100"))
+            .ran(0, "db", "start", 0)
+            .ran(0, "app", "start", 0)
+            .status(PLANNED);
+        assert_eq!(changes(&small).len(), stops, "{:?}", changes(&small));
+    }
+}

@@ -89,6 +89,9 @@ fn the_newest_cib_is_synced_to_all_nodes() {
     kit.receive(2, &join_request(&round, "0\" epoch=\"90\" num_updates=\"1"));
     kit.receive(3, &join_request(&round, "1\" epoch=\"2\" num_updates=\"1"));
     assert_eq!(kit.count("cib_shm", &["cib_sync", "cib_host=\"n3\""]), 1, "{:?}", kit.sent);
+    // [CTRL-3]
+    let last = |word| kit.sent.iter().rposition(|(to, it)| to == "cib_shm" && it.contains(word));
+    assert!(last("dc-version") > last("cib_sync"));
 }
 
 #[test]

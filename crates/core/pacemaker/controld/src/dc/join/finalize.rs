@@ -95,6 +95,11 @@ impl DcJoin<'_> {
         }
         (self.round.sync_retries, self.round.epoch_tie) = (0, None);
         self.restore_feature_set();
+        if !self.nodes.is_local(from) {
+            // [CTRL-3] That CIB may describe the DC of another partition.
+            let version = planner::dc_version(self.fsm.feature_set());
+            self.options.write(self.rt, self.cib, &[("dc-version", &version)]);
+        }
         self.set_step(Finalizing::Confirming);
         let checked = CHECKED.map(|phase| self.nodes.roster().in_phase(phase)).concat();
         self.write_entries(&checked);
