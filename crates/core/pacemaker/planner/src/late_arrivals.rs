@@ -59,8 +59,9 @@ pub(crate) fn pending_migrations(cib: NodeRef<'_>, notable: &Notable) -> Vec<Pen
     notable.histories(cib).filter_map(PendingMigration::of).collect()
 }
 
-/// The holds for the resources that may still be migrating from a node that has yet to be fenced.
-pub(crate) fn holds(cib: NodeRef<'_>, doubts: &Doubts) -> Vec<Hold> {
+/// The holds for the resources that may still be migrating from a node that has yet to be fenced, or
+/// may have arrived on a remote node that cannot be probed.
+pub(crate) fn holds(cib: NodeRef<'_>, notable: &Notable, doubts: &Doubts) -> Vec<Hold> {
     let unfenced = doubts.pending_migrations().iter().filter(|migration| {
         migration.source_state == Source::Lost
             && !without_fencing(cib).contains(&migration.rsc)
@@ -72,6 +73,24 @@ pub(crate) fn holds(cib: NodeRef<'_>, doubts: &Doubts) -> Vec<Hold> {
         node: source.clone(),
         reason: format!("its migration may still be running on the lost node {source}"),
         remedy: format!("Fence {source}."),
+    });
+    holds.chain(disconnected_targets(cib, notable, doubts)).collect()
+}
+
+/// A guest is left out, because it ends with its container.
+fn disconnected_targets(cib: NodeRef<'_>, notable: &Notable, doubts: &Doubts) -> Vec<Hold> {
+    let targets = nodes(cib).filter(|node| {
+        node.is_remote() && !node.is_member() && doubts.container_of(node.id()).is_none()
+    });
+    let expected = targets.flat_map(|node| notable.on(node).map(move |it| (node.id(), it)));
+    let held =
+        expected.filter(|(_, it)| it.expects_arrival() && !without_fencing(cib).contains(it.id()));
+    let holds = held.map(|(node, history)| Hold {
+        held: Held::Start,
+        resources: Selection::Only([clone_strip(history.id()).to_owned()].into()),
+        node: node.to_owned(),
+        reason: format!("it may have migrated to the remote node {node}, which is disconnected"),
+        remedy: format!("Start the connection to {node}, or fence that node."),
     });
     holds.collect()
 }
@@ -172,5 +191,25 @@ pub(crate) mod tests {
         assert!(!prepare(MEMBER, Some((PENDING, 5)), 4).has_claims, "the source is migrating");
         assert!(!prepare(MEMBER, Some((DONE, 8)), 4).has_claims, "the migration continues");
         assert!(!prepare(MEMBER, None, 3).has_claims, "the mark predates the stop");
+    }
+
+    #[test]
+    fn a_resource_waits_for_the_disconnected_remote_node_that_expects_it() {
+        for (mark, in_ccm, is_held) in [(3, 0, true), (2, 0, false), (3, 5, false)] {
+            let cib = format!(
+                "<cib><configuration><resources><primitive id='vm'/></resources></configuration>\
+                 <status><node_state id='far' remote_node='true' in_ccm='{in_ccm}'><lrm>\
+                 <lrm_resources><lrm_resource id='vm' arrival-expected-after='{mark}'><lrm_rsc_op \
+                 id='vm_last_0' operation='monitor' interval='0' rc-code='7' call-id='3'/>\
+                 </lrm_resource></lrm_resources></lrm></node_state></status></cib>"
+            );
+            let cib = Document::parse(cib.as_bytes()).unwrap();
+            let found = holds(cib.root(), &Notable::of(&cib), &Doubts::of(&cib));
+            assert_eq!(
+                found.iter().any(|it| it.covers(&Task::Start, "vm")),
+                is_held,
+                "{mark} {in_ccm}"
+            );
+        }
     }
 }

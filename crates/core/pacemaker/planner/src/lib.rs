@@ -113,6 +113,12 @@ pub struct Planner {
 }
 
 impl Planner {
+    /// [PLAN-2] Sets the remote nodes whose permanent attributes are older than the loss of their
+    /// hosts. The CIB does not show that.
+    pub fn set_unchanged_since_loss(&mut self, nodes: std::collections::BTreeSet<String>) {
+        self.permitted.unchanged_since_loss = nodes;
+    }
+
     /// Turns a CIB into the scheduler's input.
     pub fn prepare(&mut self, cib: Document, unpack_options: UnpackOptions) -> Input {
         let options = options_of(&cib, unpack_options);
@@ -151,7 +157,7 @@ impl Planner {
             doubts.add_holds(lost_probes::holds(cib.root(), &self.notable));
         }
         if options.fencing_enabled {
-            doubts.add_holds(late_arrivals::holds(cib.root(), &doubts));
+            doubts.add_holds(late_arrivals::holds(cib.root(), &self.notable, &doubts));
         }
         doubts.add_holds(stranded::holds(cib.root(), &doubts, options.fencing_enabled));
         let mut input = cib;

@@ -128,6 +128,7 @@ impl Scheduler<'_> {
             patterns: self.rt.machine().patterns(),
             ..sched_model::UnpackOptions::default()
         };
+        self.planner.set_unchanged_since_loss(self.nodes.remotes_unchanged_since_loss());
         let mut input = self.planner.prepare(observed.cib, unpack_options);
         if fallback == Some(FencingCause::UncleanMember) {
             sched_input::hold_fencing_of_members(&mut input.cib);

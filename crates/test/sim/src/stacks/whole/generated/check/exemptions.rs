@@ -403,8 +403,11 @@ fn asks_for_fencing(truth: &Truth, member: Member<'_>) -> bool {
 }
 
 fn relies_on_unknown_watchdog(truth: &Truth, member: Member<'_>) -> bool {
+    let is_guest =
+        |id| matches!(member.config.nodes.get(id).map(|it| &it.kind), Some(NodeKind::Guest { .. }));
+    let mut nodes = truth.nodes.iter().filter(|(id, _)| !is_guest(*id));
     member.config.fencing == Fencing::Watchdog
-        && truth.nodes.values().any(|node| node.is_suspect && !node.has_shown_watchdog)
+        && nodes.any(|(_, node)| node.is_suspect && !node.has_shown_watchdog)
 }
 
 fn fences_without_quorum(member: Member<'_>) -> bool {
