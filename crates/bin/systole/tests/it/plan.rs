@@ -312,3 +312,13 @@ fn an_unmanaged_primitive_ends_with_its_container() {
     let parts = ["Would stay down: inner."];
     assert_plan(&Scratch::new("plan-unmanaged"), [&present, edit, "new.xml"], 2, &parts);
 }
+
+#[test]
+fn an_unmanaged_primitive_ends_with_its_guest() {
+    let guest = r#"s|<resources>|&<primitive id="vm" class="ocf" provider="heartbeat" type="Dummy"><meta_attributes id="v"><nvpair id="g" name="remote-node" value="g1"/><nvpair id="r" name="target-role" value="Started"/></meta_attributes></primitive><primitive id="inner" class="ocf" provider="heartbeat" type="Dummy"><meta_attributes id="m"><nvpair id="u" name="is-managed" value="true"/></meta_attributes></primitive>|"#;
+    let home = r#"s|</constraints>|<rsc_location id="l" rsc="inner" node="g1" score="5"/>&|"#;
+    let edit = r#"s/"is-managed" value="true"/"is-managed" value="false"/; s/"r" name="target-role" value="Started"/"r" name="target-role" value="Stopped"/"#;
+    let present = format!("{STARTED}; {guest}; {home}");
+    let parts = ["Would stay down: inner, vm."];
+    assert_plan(&Scratch::new("plan-guest"), [&present, edit, "new.xml"], 2, &parts);
+}

@@ -117,6 +117,8 @@ pub struct Cluster {
     pub digest_cache: DigestCache,
     /// When the scheduler must run again at the latest, in seconds since the epoch.
     pub recheck_by: Option<i64>,
+    /// The resources whose `failure-timeout` has passed, but whose failures cannot expire yet.
+    pub overdue_failures: Vec<RscIdx>,
     /// When the result of a date rule changes next.
     pub next_rule_change: crate::rules::NextRuleChange,
     /// The causes of scores and fencing. They are recorded only for an explanation.

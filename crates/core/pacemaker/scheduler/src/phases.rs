@@ -1,7 +1,8 @@
 //! One run of the scheduler. The crate documentation describes the phases.
 
-use sched_model::Cluster;
+use pcmk_types::Task;
 use sched_model::reasons::Cause;
+use sched_model::{Cluster, RscIdx};
 use transition::Graph;
 
 use crate::actions::config_changes::{
@@ -13,6 +14,7 @@ use crate::actions::remote::order_remote_connections;
 use crate::actions::{ResourceActions, schedule_resource_actions};
 use crate::assignment::assign_resources;
 use crate::changes::resource_changes;
+use crate::common::remote::scheduled_action;
 use crate::constraints::implicit::add_implicit_constraints;
 use crate::constraints::unpack::unpack_constraints;
 use crate::criteria::apply_node_criteria;
@@ -75,11 +77,24 @@ pub(crate) fn run(
     log_unchanged(cluster, &changes);
 
     // Transition graph.
+    recheck_after_late_recovery(cluster);
     let (graph, dropped) = create_graph(cluster, &notifications, &claim_probes, &mut tallies);
 
     let score_log = score_log.finish(cluster);
     let diagnostics = Diagnostics { held_actions, unpaired, dropped, ..Diagnostics::default() };
     Plan { cluster: model, constraints, graph, score_log, diagnostics }
+}
+
+/// [SCHED-53] Requests another run if the graph recovers a resource whose failure can expire then.
+fn recheck_after_late_recovery(cluster: &mut Cluster) {
+    let is_recovered = |rsc: &RscIdx| {
+        [Task::Stop, Task::Demote]
+            .iter()
+            .any(|task| scheduled_action(cluster, *rsc, task).is_some())
+    };
+    if cluster.overdue_failures.iter().any(is_recovered) {
+        cluster.recheck_at(cluster.now + 1);
+    }
 }
 
 /// Runs only the first phase.

@@ -134,6 +134,12 @@ fn a_standby_site_waits_for_its_ticket() {
 }
 
 #[test]
+fn a_guest_is_not_down_without_a_reason_if_its_machine_is_disabled() {
+    let guest = r#"s|<resources>|&<primitive id="vm" class="ocf" provider="heartbeat" type="Dummy"><meta_attributes id="v"><nvpair id="g" name="remote-node" value="g1"/><nvpair id="r" name="target-role" value="Stopped"/></meta_attributes></primitive>|"#;
+    assert_cases("check-guest", &[(&[guest], "")]);
+}
+
+#[test]
 fn fence_devices() {
     let listed = r#"s/pcmk_host_map" value="[^"]*/pcmk_host_list" value="n1,n2/"#;
     let fixed = r#"s|<nvpair id="pdu-ip"|<nvpair id="plug" name="plug" value="3"/>&|"#;

@@ -112,7 +112,10 @@ fn check_resources(plan: &Plan, pinned: &PinnedMounts<'_>, report: &mut Report) 
         let is_wanted = !is_on_standby
             && resource.is(RscFlags::MANAGED)
             && !plan.is_removed(rsc)
-            && !plan.is_disabled(rsc);
+            && !plan.is_disabled(rsc)
+            && !resource
+                .container
+                .is_some_and(|it| resource.is_remote_connection && plan.is_disabled(it));
         // An agent sets its promotion score only once it has started.
         let lacks_promotion = plan.wants_promotion(rsc)
             && !awaiting.to_promote.contains(&top)

@@ -61,6 +61,7 @@ impl Answer {
         self.note_failed_unfencing(history);
         self.note_failed_attempt(history);
         self.note_missing_attempt(history, needs_fencer);
+        self.note_unplanned_attempt(history);
         let Some(brief) = self.brief.as_mut().filter(|_| self.answer.len() > length) else {
             return;
         };
@@ -130,6 +131,16 @@ impl Answer {
                 "If none begins, the DC has given up until its next transition \
                  (stonith-max-attempts). Then run `stonith_admin --reboot {node}`."
             );
+        }
+    }
+
+    /// An administrator or an earlier DC may have requested a fencing that the plan does not have.
+    fn note_unplanned_attempt(&mut self, history: &[HistoryEntry]) {
+        let node = &self.subject;
+        if is_pending(history, node) && self.causes.iter().all(|cause| cause.kind != "fencing") {
+            self.answer += &format!(" An attempt to fence {node} is pending.");
+            self.next_step =
+                format!("Wait for its result. `stonith_admin --history {node}` shows its origin.");
         }
     }
 
@@ -207,6 +218,15 @@ mod tests {
         assert!(is_missing(&[]) && is_missing(&[("n3", HistoryState::Done)]));
         assert!(!is_missing(&[("n3", HistoryState::Pending(1))]));
         assert!(!is_missing(&[("n2", HistoryState::Done)]));
+    }
+
+    #[test]
+    fn a_pending_fencing_is_named_even_if_the_plan_lacks_it() {
+        for (target, is_named) in [("n2", true), ("n3", false)] {
+            let mut answer = Answer { subject: "n2".into(), ..Answer::default() };
+            answer.note_fencing(&[entry(target, "reboot", HistoryState::Pending(1))], |_| false);
+            assert_eq!(answer.answer.contains("fence n2 is pending"), is_named);
+        }
     }
 
     #[test]

@@ -125,13 +125,14 @@ impl Placement {
             _ => {}
         }
         if action.header.operation == Task::Stop && tracked.now.is_empty() {
-            self.end_replica(cluster[rsc].display_id());
+            self.end_guest(cluster[rsc].display_id());
         }
     }
 
-    /// Ends what is still active in a bundle's stopped container, such as an unmanaged primitive.
-    fn end_replica(&mut self, container: &str) {
-        for node in self.bundle_nodes.iter().filter(|it| self.containers[*it] == container) {
+    /// Ends what is still active in a stopped container or virtual machine, such as an unmanaged
+    /// primitive.
+    fn end_guest(&mut self, container: &str) {
+        for (node, _) in self.containers.iter().filter(|(_, it)| *it == container) {
             self.resources.values_mut().for_each(|tracked| _ = tracked.now.remove(node));
         }
     }

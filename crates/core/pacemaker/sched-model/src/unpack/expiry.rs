@@ -36,6 +36,9 @@ impl Cluster {
             if unexpired != 0 && self.now < until {
                 self.recheck_at(until);
             }
+            let is_overdue =
+                self.verdict.is_planned && is_last_failure && !expired && unexpired == 0;
+            self.overdue_failures.extend(is_overdue.then_some(rsc));
         }
         let mut clear_reason = None;
         if expired {

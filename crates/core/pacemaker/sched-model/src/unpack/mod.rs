@@ -201,6 +201,7 @@ impl Cluster {
             param_checks: Vec::new(),
             digest_cache: DigestCache::default(),
             recheck_by: None,
+            overdue_failures: Vec::new(),
             next_rule_change,
             messages: Vec::new(),
             reasons,

@@ -236,7 +236,14 @@ impl FencingScheduler<'_> {
                     if !waits {
                         continue;
                     }
-                    OrderingFlags::ORDERED | OrderingFlags::UNRUNNABLE_FIRST_BLOCKS
+                    // [SCHED-104] Blocking the start of a resource that stays would stop it.
+                    let stays = self.cluster.verdict.is_planned
+                        && self.cluster.actions[idx].is(ActionFlags::OPTIONAL)
+                        && !self.cluster[rsc].running_on.is_empty();
+                    match stays {
+                        true => OrderingFlags::ORDERED,
+                        false => OrderingFlags::ORDERED | OrderingFlags::UNRUNNABLE_FIRST_BLOCKS,
+                    }
                 }
             };
             self.cluster.actions.order(fencing, idx, relation);

@@ -170,6 +170,23 @@ impl Assigner<'_> {
         }
     }
 
+    /// Restores the saved scores after a trial that has chosen this node, and unassigns the instance.
+    fn revert_trial(
+        &mut self,
+        instance: RscIdx,
+        chosen: Option<NodeIdx>,
+        saved: &[(RscIdx, NodeTable, usize)],
+    ) {
+        for (rsc, table, checkpoint) in saved {
+            self.cluster[*rsc].allowed.clone_from(table);
+            self.cluster.rollback_score_history(*rsc, *checkpoint);
+        }
+        match chosen {
+            Some(_) => unassign(self.cluster, instance),
+            None => self.cluster[instance].flags.insert(RscFlags::UNASSIGNED),
+        }
+    }
+
     /// Tries to keep an instance on its current node, and returns whether that succeeded.
     ///
     /// The instance stays only if its node would be among those chosen for the `available`
@@ -200,17 +217,12 @@ impl Assigner<'_> {
             if chosen == Some(current) {
                 break;
             }
-            for (rsc, table, checkpoint) in &saved {
-                self.cluster[*rsc].allowed.clone_from(table);
-                self.cluster.rollback_score_history(*rsc, *checkpoint);
-            }
+            self.revert_trial(instance, chosen, &saved);
             if chosen.is_none() {
-                self.cluster[instance].flags.insert(RscFlags::UNASSIGNED);
                 break;
             }
             // A better node exists. Leave it counted as reserved for another instance, and retry.
             reserved += 1;
-            unassign(self.cluster, instance);
             chosen = None;
         }
         if let (Some(parent), Some((saved, checkpoint))) = (parent, saved_parent) {
@@ -243,6 +255,29 @@ impl Assigner<'_> {
         (!full).then_some(node)
     }
 
+    /// [SCHED-105] The healthy instance among `others` whose place this one would take. Only the
+    /// instances beyond a node's even share are still unassigned, so this needs a `per_node` above 1.
+    fn displaced_by(
+        &mut self,
+        instance: RscIdx,
+        others: &[RscIdx],
+        per_node: i32,
+    ) -> Option<RscIdx> {
+        let may_stay = |other: &RscIdx| Some((*other, self.preferred_node(*other, per_node)?));
+        let others = others.iter().filter(|_| self.cluster.verdict.is_planned && per_node > 1);
+        let residents = Vec::from_iter(others.rev().filter_map(may_stay));
+        if residents.is_empty() || self.cluster[instance].is(RscFlags::ASSIGNING) {
+            return None;
+        }
+        let mut saved = Vec::new();
+        self.save_scores(instance, &mut saved);
+        self.ban_unavailable(instance, per_node);
+        let chosen = self.assign(instance, None, false);
+        self.revert_trial(instance, chosen, &saved);
+        let target = chosen.filter(|node| !self.cluster[instance].running_on.contains(node))?;
+        residents.into_iter().find(|(_, node)| *node == target).map(|(other, _)| other)
+    }
+
     /// Assigns up to `max` instances, beginning with those that can stay on their nodes.
     pub(super) fn assign_instances(
         &mut self,
@@ -273,9 +308,15 @@ impl Assigner<'_> {
                 assigned += 1;
             }
         }
-        for instance in instances.iter().copied() {
+        let mut remaining = Vec::from_iter(instances.iter().rev().copied());
+        while let Some(mut instance) = remaining.pop() {
             if !self.cluster[instance].is(RscFlags::UNASSIGNED) {
                 continue;
+            }
+            if assigned < max
+                && let Some(displaced) = self.displaced_by(instance, &remaining, per_node)
+            {
+                remaining.push(std::mem::replace(&mut instance, displaced));
             }
             if assigned >= max {
                 self.cluster.set_cause(|cluster| causes::instance_limit(cluster, collective));

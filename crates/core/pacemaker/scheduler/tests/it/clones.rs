@@ -1,6 +1,7 @@
 //! Clones, promotable ones, and their notifications.
 
-use crate::cluster::{TestCluster, primitive};
+use crate::cluster::{TestCluster, entry, primitive};
+use crate::planned::{PLANNED, changes, location};
 
 fn clone(meta: &[(&str, &str)]) -> String {
     let pairs: String = meta
@@ -78,4 +79,22 @@ fn promotion_follows_a_colocation_by_node_attribute() {
         promotions.filter_map(|action| Some(action.split_once("promote_0 ")?.1)).collect();
     nodes.sort_unstable();
     assert_eq!(nodes, ["one", "two"], "{actions:?}");
+}
+
+/// [SCHED-105]
+#[test]
+fn two_instances_do_not_swap_their_nodes() {
+    let meta = [("globally-unique", "true"), ("clone-node-max", "2"), ("clone-max", "4")];
+    let small = [(0, 0), (1, 1), (2, 0), (3, 1)].into_iter().fold(
+        without_probes(4)
+            .resource(&clone(&meta))
+            .constraint(&location("all", "one", "300"))
+            .constraint(&location("all", "two", "INFINITY")),
+        |small, (number, node)| {
+            let id = format!("each:{number}");
+            small.history(node, entry(&id, "start", 0).replacen("each", &id, 1))
+        },
+    );
+    assert!(changes(&small).contains(&"each:2_start_0 two".to_owned()), "upstream swaps them");
+    assert_eq!(changes(&small.status(PLANNED)), [""; 0]);
 }

@@ -4,7 +4,8 @@ use ha_xml::Document;
 use sched_model::Cluster;
 use scheduler::{Plan, ScoreLogOptions};
 
-use crate::cluster::view;
+use crate::cluster::{TestCluster, entry, view};
+use crate::planned::PLANNED;
 
 /// 2023-11-14 22:13:20 UTC.
 const NOW: i64 = 1_700_000_000;
@@ -23,4 +24,29 @@ fn a_date_rule_of_a_cluster_option_sets_the_next_run() {
         Plan::make(cluster, ScoreLogOptions::default()).graph().settings.recheck_by
     };
     assert_eq!([NOW, NOW + 60, NOW + 121].map(recheck_by), [Some(NOW + 60), Some(NOW + 121), None]);
+}
+
+/// [SCHED-53]
+#[test]
+fn a_recovery_after_the_failure_timeout_is_followed_by_another_run() {
+    for (on_fail, expected) in [("restart", Some(NOW + 1)), ("ignore", None)] {
+        let monitor = format!(
+            "<operations><op id='m' name='monitor' interval='1s' on-fail='{on_fail}'/></operations>"
+        );
+        let failure = format!(
+            "<lrm_rsc_op id='db_last_failure_0' operation_key='db_monitor_1000' operation='monitor' \
+             interval='1000' call-id='9' rc-code='7' op-status='0' transition-key='2:1:0:x' \
+             last-rc-change='{}'/></lrm_resource>",
+            NOW - 10
+        );
+        let small = TestCluster::of(1)
+            .primitive("db", &[("failure-timeout", "5s")], &monitor)
+            .history(0, entry("db", "start", 0).replace("</lrm_resource>", &failure))
+            .attribute(0, "fail-count-db#monitor_1000", "1")
+            .attribute(0, "last-failure-db#monitor_1000", &(NOW - 10).to_string())
+            .status(PLANNED);
+        let cluster = Cluster::unpack_with_options(&small.parsed(), view(NOW, false)).unwrap();
+        let plan = Plan::make(cluster, ScoreLogOptions::default());
+        assert_eq!(plan.graph().settings.recheck_by, expected, "{on_fail}");
+    }
 }
