@@ -3,7 +3,7 @@
 mod roster;
 pub(crate) mod status;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use ha_xml::NodeRef;
 use messaging::cluster::{DaemonType, Destination, KnownNode, MembershipState, Peer, PeerCache};
@@ -30,8 +30,6 @@ pub(crate) struct Nodes {
     roster: Roster,
     /// When each remote node last became a member, by name in lower case.
     connected_at: BTreeMap<String, Mono>,
-    /// When the CIB's `<nodes>` last changed, if it has since this controller started.
-    entries_changed_at: Option<Mono>,
     /// The sequence number of the current ring, or 0 before the first.
     membership_id: u64,
     is_quorate: bool,
@@ -54,7 +52,6 @@ impl Nodes {
             local: None,
             roster: Roster::default(),
             connected_at: BTreeMap::new(),
-            entries_changed_at: None,
             membership_id: 0,
             is_quorate: false,
             has_been_quorate: false,
@@ -69,20 +66,6 @@ impl Nodes {
     /// Connects to Corosync.
     pub(crate) fn connect(&mut self) {
         self.cluster.start();
-    }
-
-    pub(crate) fn on_entries_changed(&mut self, now: Mono) {
-        self.entries_changed_at = Some(now);
-    }
-
-    /// [PLAN-2] The remote nodes whose hosts this controller has seen leave, with no change of any
-    /// node's permanent attributes since.
-    pub(crate) fn remotes_unchanged_since_loss(&self) -> BTreeSet<String> {
-        let unchanged = self.cache().remotes().filter_map(|(_, remote)| {
-            let lost_at = self.peer_named(remote.host.as_deref()?)?.when_offline;
-            remote.name.clone().filter(|_| lost_at > self.entries_changed_at.max(remote.host_since))
-        });
-        unchanged.collect()
     }
 
     /// Leaves the CPG group. `is_idle` is set if no resource can be active on this node.

@@ -113,10 +113,10 @@ pub struct Planner {
 }
 
 impl Planner {
-    /// [PLAN-2] Sets the remote nodes whose permanent attributes are older than the loss of their
-    /// hosts. The CIB does not show that.
-    pub fn set_unchanged_since_loss(&mut self, nodes: std::collections::BTreeSet<String>) {
-        self.permitted.unchanged_since_loss = nodes;
+    /// [PLAN-2] Records that the DC has requested a start or promotion on a remote node, and has had
+    /// no success reported. The CIB may lack even its pending entry.
+    pub fn note_unconfirmed(&mut self, node: &str, rsc: &str) {
+        self.permitted.allow(node, rsc);
     }
 
     /// Turns a CIB into the scheduler's input.

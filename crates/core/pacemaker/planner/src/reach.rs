@@ -3,7 +3,7 @@
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 
-use cib_status::{NodeState, nodes};
+use cib_status::nodes;
 use ha_xml::{Document, NodeRef};
 use pcmk_types::boolean::is_true;
 use pcmk_types::key::clone_strip;
@@ -63,8 +63,6 @@ pub(crate) struct Permitted {
     allowed: BTreeMap<String, BTreeSet<String>>,
     /// For each node, the histories that may have been active when they last had a result.
     active: BTreeMap<String, BTreeSet<String>>,
-    /// The nodes whose permanent attributes are older than the loss of their hosts.
-    pub(crate) unchanged_since_loss: BTreeSet<String>,
 }
 
 impl Permitted {
@@ -81,6 +79,11 @@ impl Permitted {
         }
     }
 
+    /// Keeps a ban from applying to a resource while the node has no host.
+    pub(crate) fn allow(&mut self, node: &str, rsc: &str) {
+        self.allowed.entry(node.to_owned()).or_default().insert(clone_strip(rsc).to_owned());
+    }
+
     /// The primitives that the cluster cannot have started on a remote node.
     pub(crate) fn banned_from(
         &mut self,
@@ -88,11 +91,8 @@ impl Permitted {
         constraints: &Constraints<'_>,
     ) -> BTreeSet<String> {
         let permitted = self.allowed.entry(node.to_owned()).or_default();
-        let was_in_standby =
-            self.unchanged_since_loss.contains(node) && is_in_standby(constraints.cib.root(), node);
-        let all = constraints.reach_on(node).into_iter();
         let (runs, others): (BTreeMap<_, _>, BTreeMap<_, _>) =
-            all.partition(|(_, reach)| *reach == Reach::Start && !was_in_standby);
+            constraints.reach_on(node).into_iter().partition(|(_, reach)| *reach == Reach::Start);
         permitted.extend(runs.into_keys());
         let mut banned: BTreeSet<_> = others.into_keys().collect();
         for id in self.active.get(node).into_iter().flatten() {
@@ -104,40 +104,6 @@ impl Permitted {
     pub(crate) fn retain(&mut self, is_in_doubt: impl Fn(&str) -> bool) {
         self.allowed.retain(|node, _| is_in_doubt(node));
     }
-}
-
-/// Whether a remote node's permanent attributes put it in standby at all times, and its history shows
-/// every action that began before that.
-fn is_in_standby(cib: NodeRef<'_>, name: &str) -> bool {
-    let is_standby = |it: &NodeRef<'_>| it.attr("name") == Some("standby");
-    let configuration = cib.child("configuration");
-    let entries =
-        configuration.and_then(|it| it.child("nodes")).into_iter().flat_map(NodeRef::elements);
-    let own = entries.filter(|it| it.attr("uname") == Some(name));
-    let elements: Vec<_> = own.flat_map(NodeRef::descendants).collect();
-    let is_plain = |it: &NodeRef<'_>| {
-        !it.is("rule")
-            && it.attr("id-ref").is_none()
-            && (!is_standby(it) || is_true(it.attr("value")))
-    };
-    let has_complete_history = |state: NodeState<'_>| {
-        let mut transient =
-            state.0.child("transient_attributes").into_iter().flat_map(NodeRef::descendants);
-        !transient.any(|it| is_standby(&it))
-            && state.histories().next().is_some()
-            && !state.histories().any(is_unprobed)
-    };
-    let omits_pending = |it: NodeRef<'_>| {
-        let is_pair = it.attr("name") == Some("record-pending");
-        let value = if is_pair { it.attr("value") } else { it.attr("record-pending") };
-        let is_of_monitor = |it: NodeRef<'_>| it.is("op") && it.attr("name") == Some("monitor");
-        let mut owners = std::iter::successors(Some(it), |it| it.parent());
-        value.is_some() && !is_true(value) && !owners.any(is_of_monitor)
-    };
-    elements.iter().any(is_standby)
-        && elements.iter().all(is_plain)
-        && nodes(cib).find(|it| it.id() == name).is_some_and(has_complete_history)
-        && !configuration.into_iter().flat_map(NodeRef::descendants).any(omits_pending)
 }
 
 /// A CIB with an empty status section.

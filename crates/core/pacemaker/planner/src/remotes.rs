@@ -214,36 +214,6 @@ pub(crate) mod tests {
         }
     }
 
-    /// [PLAN-2]
-    #[test]
-    fn nothing_waits_for_a_remote_node_that_was_in_standby_before_it_lost_its_host() {
-        let cib = "<cib><configuration><nodes><node id='far' uname='far' type='remote'>\
-            <instance_attributes id='a'><nvpair id='s' name='standby' value='on'/></instance_attributes>\
-            </node></nodes><resources><primitive id='far' class='ocf' provider='pacemaker' \
-            type='remote'/><primitive id='db' class='lsb' type='db'/></resources></configuration>\
-            <status><node_state id='far' remote_node='true' in_ccm='5'><lrm><lrm_resources>\
-            <lrm_resource id='db'><lrm_rsc_op id='db_last_0' operation='monitor' interval='0' \
-            rc-code='7' call-id='3'/></lrm_resource></lrm_resources></lrm></node_state></status></cib>";
-        let waits = |unchanged: &str, (old, new)| {
-            let mut planner = crate::Planner::default();
-            planner.set_unchanged_since_loss([unchanged.to_owned()].into());
-            let cib = ha_xml::Document::parse(cib.replacen::<&str>(old, new, 1).as_bytes());
-            let input = planner.prepare(cib.expect("XML"), sched_model::UnpackOptions::default());
-            input.doubts.may_be_on("far", "db", false)
-        };
-        assert!(!waits("far", ("", "")));
-        assert!(waits("other", ("", "")), "the standby may be newer than the loss");
-        for change in [
-            ("value='on'", "value='off'"),
-            ("<nvpair", "<rule id='r'/><nvpair"),
-            ("<lrm>", "<transient_attributes><nvpair name='standby'/></transient_attributes><lrm>"),
-            ("<lrm_rsc_op", "<erased"),
-            ("type='db'/>", "type='db'><op record-pending='false'/></primitive>"),
-        ] {
-            assert!(waits("far", change), "{change:?}");
-        }
-    }
-
     #[test]
     fn a_resource_that_was_always_banned_does_not_wait_for_a_remote_node() {
         let waits = |planner: &mut crate::Planner, constraint: &str| {
@@ -280,5 +250,8 @@ pub(crate) mod tests {
         let mut planner = crate::Planner::default();
         assert!(waits(&mut planner, ""));
         assert!(waits(&mut planner, &ban("l")), "the ban was added after the node was lost");
+        let mut planner = crate::Planner::default();
+        planner.note_unconfirmed("far", "db");
+        assert!(waits(&mut planner, &ban("l")), "the ban was added after the start was requested");
     }
 }

@@ -181,20 +181,37 @@ impl Plan {
         let affects_others = self.options.placement != PlacementStrategy::Default
             || self.resources.iter().any(|it| it.is(RscFlags::PROMOTABLE))
             || !self.constraints.colocations.is_empty();
-        if affects_others && !mutant::active("SCHED-39/weaken") {
+        let mut orders = self.constraints.orderings.iter();
+        let has_one_way = orders.any(|it| it.relation.contains(OrderingFlags::ASYMMETRIC));
+        if (affects_others || has_one_way) && !mutant::active("SCHED-39/weaken") {
             blocked.extend(self.blocked_by_orders());
         }
+        // The next plan shows whether a resource that cannot move may stay where it is, and so
+        // whether the others are blocked at all.
+        let count = exclusions.blocked.len();
+        let moving = blocked.iter().copied().filter(|(rsc, ..)| self.is_moving(*rsc));
+        self.ban_blocked(moving.collect(), exclusions);
+        if exclusions.blocked.len() == count {
+            self.ban_blocked(blocked, exclusions);
+        }
+    }
+
+    fn is_moving(&self, rsc: RscIdx) -> bool {
+        let resource = &self[rsc];
+        !resource.running_on.is_empty()
+            && resource.assigned_node().is_some_and(|it| !resource.running_on.contains(&it))
+    }
+
+    fn ban_blocked(&self, blocked: Vec<BlockedAssignment>, exclusions: &mut Exclusions) {
+        if blocked.is_empty() {
+            return;
+        }
         // A one-way order blocks new instances, but leaves the active ones running.
-        // The next plan shows whether a resource that cannot move may stay where it is.
         let may_stay = |rsc: &RscIdx| match self.ends_up_stopped(*rsc) {
-            true => {
-                self[*rsc].assigned_node().is_some_and(|it| !self[*rsc].running_on.contains(&it))
-            }
+            true => self.is_moving(*rsc),
             false => self[self.uber_parent(*rsc)].as_clone().is_some(),
         };
-        let staying: BTreeSet<_> = primitives(self)
-            .into_iter()
-            .filter(|rsc| !blocked.is_empty() && may_stay(rsc))
+        let staying: BTreeSet<_> = (primitives(self).into_iter().filter(may_stay))
             .flat_map(|rsc| self[rsc].running_on.iter().map(move |node| (&self[rsc].def.id, *node)))
             .collect();
         for (rsc, node, first) in blocked {

@@ -233,9 +233,6 @@ impl Controller {
 
     fn on_cib_change(&mut self, notification: NodeRef<'_>) {
         let diff = CibDiff::read(notification, self.cib.has_refresh_notifications());
-        if diff.changes_nodes {
-            self.nodes.on_entries_changed(self.rt.now().mono);
-        }
         if diff.changes_options {
             Options::query(&mut self.rt, &mut self.cib);
         }

@@ -32,8 +32,6 @@ const TRUSTED_CLIENTS: &[&str] = &[
 #[derive(Debug, Default)]
 pub(crate) struct CibDiff<'a> {
     pub(crate) changes_options: bool,
-    /// The configured nodes or their permanent attributes may have changed.
-    pub(crate) changes_nodes: bool,
     /// The node list or the status may have been replaced with outdated data.
     pub(crate) replaces_nodes: bool,
     /// The feature set after an update of the root element. A replacement does not count,
@@ -51,8 +49,7 @@ impl<'a> CibDiff<'a> {
     pub(crate) fn read(notification: NodeRef<'a>, has_refreshes: bool) -> Self {
         if notification.attr("subt") == Some("cib_refresh_notify") {
             let sections = number(notification, "cib_change_section").unwrap_or(NODES_OR_STATUS);
-            let replaces_nodes = sections & NODES_OR_STATUS != 0;
-            return Self { replaces_nodes, changes_nodes: replaces_nodes, ..Self::default() };
+            return Self { replaces_nodes: sections & NODES_OR_STATUS != 0, ..Self::default() };
         }
         let has_failed = number::<i64>(notification, "cib_rc").is_some_and(|rc| rc < 0);
         let patch = notification.child("cib_update_result").and_then(|list| list.elements().next());
@@ -76,10 +73,6 @@ impl<'a> CibDiff<'a> {
             .map(FeatureSet::parse);
         Self {
             changes_options: changes.iter().any(Change::changes_options),
-            changes_nodes: touches(&["cib", "configuration", "nodes"])
-                || changes
-                    .iter()
-                    .any(|it| it.writes_element("nodes") || it.writes_element("configuration")),
             replaces_nodes: touches_nodes && is_untrusted,
             feature_set,
             sets_feature_set: root.is_some_and(|change| change.sets("crm_feature_set")),

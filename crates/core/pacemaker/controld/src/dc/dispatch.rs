@@ -43,7 +43,10 @@ impl Dispatcher<'_> {
     /// [CLAIM-12] Sends a migration's `migrate_from` action to its target in advance, so that the
     /// target knows the parameters with which the resource is migrating.
     fn announce_migration(&mut self, index: ActionIndex) {
-        let Some((action, xml)) = self.with_key(index) else { return };
+        let Some((action, mut xml)) = self.with_key(index) else { return };
+        if let Some(call) = self.transition.last_call_before(&action) {
+            set_root(&mut xml, cib_status::EXPECTED_ARRIVAL, &call.to_string());
+        }
         let router = &self.transition.router_of(&action).to_owned();
         // A controller of another version would execute the action at once.
         if self.nodes.id_of(router).is_some_and(|node| self.nodes.roster().get(node).reconciles) {

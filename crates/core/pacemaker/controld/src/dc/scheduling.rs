@@ -128,12 +128,15 @@ impl Scheduler<'_> {
             patterns: self.rt.machine().patterns(),
             ..sched_model::UnpackOptions::default()
         };
-        self.planner.set_unchanged_since_loss(self.nodes.remotes_unchanged_since_loss());
+        for (node, rsc) in self.transition.unconfirmed_on_remotes() {
+            self.planner.note_unconfirmed(node, rsc);
+        }
         let mut input = self.planner.prepare(observed.cib, unpack_options);
         if fallback == Some(FencingCause::UncleanMember) {
             sched_input::hold_fencing_of_members(&mut input.cib);
         }
         self.absences.update(self.rt, cib, input.doubts.absences());
+        self.transition.set_queried_cib(document.snapshot());
         self.transition.set_planner_findings(input.doubts, input.guard, input.has_claims);
         let header = Header { to: system::SCHEDULER, ..Header::to_controllers("pe_calc") };
         let request = CrmMessage::request(self.rt, self.fsm, header);

@@ -82,6 +82,8 @@ pub(crate) struct Transition {
     serial: u64,
     next_number: u32,
     doubts: Doubts,
+    /// The CIB from which the last input was made.
+    cib: Option<Document>,
     /// The guard for the next graph.
     next_guard: Guard,
     /// The last input had a claim that no probe had verified.
@@ -105,6 +107,7 @@ impl Transition {
             serial: 0,
             next_number: 0,
             doubts: Doubts::default(),
+            cib: None,
             has_claims: false,
             next_guard: Guard::default(),
             needs_pass: false,
@@ -134,6 +137,34 @@ impl Transition {
     /// Sets what the planner has found in the input of the next graph.
     pub(crate) fn set_planner_findings(&mut self, doubts: Doubts, guard: Guard, has_claims: bool) {
         (self.doubts, self.next_guard, self.has_claims) = (doubts, guard, has_claims);
+    }
+
+    pub(crate) fn set_queried_cib(&mut self, cib: Document) {
+        self.cib = Some(cib);
+    }
+
+    /// [CLAIM-14] The call ID of the last action that the CIB has shown for an action's resource on
+    /// its node.
+    pub(crate) fn last_call_before(&self, action: &Action) -> Option<u32> {
+        let mut all = cib_status::nodes(self.cib.as_ref()?.root());
+        let node = all.find(|node| node.name() == target(action))?;
+        node.history(&action.resource.as_ref()?.id)?.last_action()?.call_id()
+    }
+
+    /// [PLAN-2] The remote node and the resource of each action of the last graph that may have
+    /// started or promoted something there, and has not succeeded.
+    pub(crate) fn unconfirmed_on_remotes(&self) -> impl Iterator<Item = (&str, &str)> {
+        let open = self.current.iter().flat_map(|GraphRun { exec, .. }| {
+            exec.actions().filter(|(at, _)| exec.is_in_flight(*at) || exec.is_failed(*at))
+        });
+        let activating = open.map(|(_, action)| action).filter(|action| {
+            action.header.router.is_some()
+                && matches!(
+                    action.header.operation,
+                    Task::Start | Task::Promote | Task::MigrateFrom
+                )
+        });
+        activating.filter_map(|action| Some((target(action), &*action.resource.as_ref()?.id)))
     }
 
     pub(crate) fn has_holds(&self) -> bool {

@@ -32,8 +32,18 @@ impl LocalResources {
         if self.executor_keeps_claims {
             self.link.expect_arrival(&mut self.out, rsc, &arrival);
         }
+        let (mut update, resource) = self.history_update(rsc, &agent_of(&arrival));
         self.claims.expect_arrival(rsc.to_owned(), arrival);
-        self.write_expected_arrivals(Some(rsc));
+        let last = self.last_result(rsc);
+        self.add_expected_arrival(&mut update, resource, rsc, last);
+        // The new host of a migrated connection has not seen the results that the CIB has.
+        if self.node.is_remote && last.is_none() {
+            action
+                .attr(EXPECTED_ARRIVAL)
+                .into_iter()
+                .for_each(|call| _ = update.set_on(resource, EXPECTED_ARRIVAL, call));
+        }
+        self.modify_status(update);
     }
 
     /// Writes the mark of one resource, or of all, into the CIB.

@@ -321,15 +321,19 @@ fn a_one_way_order_stops_no_dependent_of_a_running_cloned_group() {
 /// [SCHED-39]
 #[test]
 fn a_resource_stays_if_a_one_way_order_blocks_its_move() {
-    for (symmetrical, stops) in [(false, 0), (true, 2)] {
+    let together = "<rsc_colocation id='c' rsc='app' with-rsc='db' score='INFINITY'/>";
+    let after = "<rsc_order id='p' first='db' then='app'/>";
+    for (symmetrical, relation, stops) in
+        [(false, together, 0), (false, after, 0), (true, together, 2)]
+    {
         let small = without_probes(2)
             .primitive("first", &[("target-role", "Stopped")], "")
             .primitive("db", &[], "")
-            .primitive("app", &[], "")
+            .primitive("app", &[("resource-stickiness", "1")], "")
             .constraint(&format!(
                 "<rsc_order id='o' first='first' then='db' symmetrical='{symmetrical}'/>"
             ))
-            .constraint("<rsc_colocation id='c' rsc='app' with-rsc='db' score='INFINITY'/>")
+            .constraint(relation)
             .constraint(&location("db", "two", "100"))
             .ran(0, "db", "start", 0)
             .ran(0, "app", "start", 0)

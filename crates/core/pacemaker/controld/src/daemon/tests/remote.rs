@@ -336,6 +336,18 @@ fn nothing_starts_while_a_connection_is_probed() {
     assert!(kit.is_action_pending(1) && !kit.is_action_pending(2));
 }
 
+/// [CLAIM-14]
+#[test]
+fn a_new_host_expects_an_arrival_after_the_call_that_the_dc_names() {
+    let mut kit = Kit::member();
+    connect(&mut kit, "migrate_from", "");
+    let action = "<rsc_op id='1' operation='migrate_from' on_node='far' router_node='n1' \
+        arrival-expected-after='41'><primitive id='web' class='lsb' type='web'/><attributes/></rsc_op>";
+    let head = "crm_sys_to='lrmd' crm_sys_from='tengine' crm_host_to='n1'";
+    kit.receive(2, &message("expect_arrival", head, action));
+    assert_eq!(kit.count("cib_shm", &["arrival-expected-after=\"41\""]), 1);
+}
+
 #[test]
 fn a_migration_keeps_history_and_attributes() {
     let mut kit = Kit::member();

@@ -438,7 +438,6 @@ const RARE_SITUATIONS: &[(u64, &str)] = &[
     (264_988, "[SCHED-101] a clone is colocated with a group that has a one-way order"),
     (272_541, "[SCHED-103] a partition without quorum would unfence remote nodes endlessly"),
     (275_107, "[SCHED-39] a one-way order blocks the move of a promoted instance"),
-    (115_376, "[PLAN-2] a remote node in standby is lost with its host"),
     (277_012, "[PLAN-15] the remote target of an interrupted migration is disconnected"),
     (280_443, "[SCHED-104] the stop of a guest's container fails without fencing"),
     (209_875, "[SCHED-56] a node is fenced while a cloned group starts"),
