@@ -14,6 +14,7 @@ use crate::actions::remote::order_remote_connections;
 use crate::actions::{ResourceActions, schedule_resource_actions};
 use crate::assignment::assign_resources;
 use crate::changes::resource_changes;
+use crate::common::graph_filter::belongs_in_graph;
 use crate::common::remote::scheduled_action;
 use crate::constraints::implicit::add_implicit_constraints;
 use crate::constraints::unpack::unpack_constraints;
@@ -92,7 +93,12 @@ fn recheck_after_late_recovery(cluster: &mut Cluster) {
             .iter()
             .any(|task| scheduled_action(cluster, *rsc, task).is_some())
     };
-    if cluster.overdue_failures.iter().any(is_recovered) {
+    // A fencing that keeps failing would be repeated every second.
+    let is_fencing =
+        |idx| cluster.actions[idx].task == Task::Stonith && belongs_in_graph(cluster, idx);
+    if cluster.overdue_failures.iter().any(is_recovered)
+        && !cluster.actions.latest_first().any(is_fencing)
+    {
         cluster.recheck_at(cluster.now + 1);
     }
 }

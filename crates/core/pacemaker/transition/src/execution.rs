@@ -351,10 +351,11 @@ impl GraphExecution {
         let mut refused = 0;
         let mut from = 0;
         self.ready.resume_all();
-        while let Some(synapse) = self.ready.next(from, |node| executor.is_full(node)) {
+        while let Some(mut synapse) = self.ready.next(from, |node| executor.is_full(node)) {
             let limit = usize::try_from(self.batch_limit).unwrap_or(0);
             if limit > 0 && counts.pending >= limit {
-                break;
+                let Some(fencing) = self.ready.next_fencing(from) else { break };
+                synapse = fencing;
             }
             from = synapse + 1;
             if !self.may_fire(synapse, executor) {

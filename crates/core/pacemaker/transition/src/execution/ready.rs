@@ -3,7 +3,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::graph::{Graph, SharedStr, Synapse};
+use pcmk_types::Task;
+
+use crate::graph::{Action, ActionKind, Graph, SharedStr, Synapse};
 use crate::jobs::counted_nodes;
 
 #[derive(Clone, Debug)]
@@ -11,6 +13,8 @@ pub(super) struct ReadyQueues {
     queues: Vec<Queue>,
     /// The index of each synapse's queue.
     queue_of: Vec<usize>,
+    /// The synapses that fence a node, whether or not they are ready.
+    fencing: BTreeSet<usize>,
 }
 
 #[derive(Clone, Debug)]
@@ -33,7 +37,14 @@ impl ReadyQueues {
                 queues.len() - 1
             }));
         }
-        Self { queues, queue_of }
+        let fences = |it: &Action| {
+            it.header.operation == Task::Stonith
+                && it.header.kind != ActionKind::Pseudo
+                && it.meta("stonith_action") != Some("on")
+        };
+        let all = 0..graph.synapses.len();
+        let fencing = all.filter(|at| graph.synapses[*at].actions.iter().any(fences)).collect();
+        Self { queues, queue_of, fencing }
     }
 
     pub(super) fn insert(&mut self, synapse: usize) {
@@ -48,6 +59,12 @@ impl ReadyQueues {
     /// again.
     pub(super) fn resume_all(&mut self) {
         self.queues.iter_mut().for_each(|queue| queue.is_suspended = false);
+    }
+
+    /// [TRANS-13] The first ready synapse at or after index `from` that fences a node.
+    pub(super) fn next_fencing(&self, from: usize) -> Option<usize> {
+        let is_ready = |at: &usize| self.queues[self.queue_of[*at]].synapses.contains(at);
+        self.fencing.range(from..).copied().find(is_ready)
     }
 
     /// The first ready synapse at or after index `from` whose node is not at its job limit. The

@@ -182,6 +182,16 @@ fn losing_a_node_fails_its_actions() {
     assert!(execution.log_lines().iter().any(|line| line.contains("Failed resource op k1")));
 }
 
+/// [TRANS-13]
+#[test]
+fn a_fencing_does_not_wait_for_the_batch_limit() {
+    let mut execution =
+        execution_with(r#"batch-limit="1""#, "1 start\n2 start\n3 fence\n4 fence < 2");
+    let mut executor = FakeExecutor::default();
+    execution.run_pass(&mut executor);
+    assert_eq!(executor.initiated, [1, 3]);
+}
+
 #[test]
 fn log_lines_list_unconfirmed_inputs() {
     let mut execution = execution_with(r#"batch-limit="5""#, "1 start\n2 stop 3 < 1 9");
