@@ -37,11 +37,9 @@ impl LocalResources {
         let last = self.last_result(rsc);
         self.add_expected_arrival(&mut update, resource, rsc, last);
         // The new host of a migrated connection has not seen the results that the CIB has.
-        if self.node.is_remote && last.is_none() {
-            action
-                .attr(EXPECTED_ARRIVAL)
-                .into_iter()
-                .for_each(|call| _ = update.set_on(resource, EXPECTED_ARRIVAL, call));
+        let announced = action.attr(EXPECTED_ARRIVAL);
+        if let Some(call) = announced.filter(|_| self.node.is_remote && last.is_none()) {
+            update.set_on(resource, EXPECTED_ARRIVAL, call);
         }
         self.modify_status(update);
     }
