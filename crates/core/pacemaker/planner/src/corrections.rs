@@ -53,9 +53,8 @@ pub(crate) fn drop_unfinished_shutdowns(input: &mut Document, doubts: &Doubts) {
         let is_remote_down =
             node.is_remote() && (!node.is_member() || doubts.has_no_host(node.id()));
         let is_running = node.is_member() && node.has_controller();
-        // No DC has written such a state, so none has seen the end of the node's shutdown.
-        let is_unseen = !node.is_remote() && node.0.attr("in_ccm").is_none();
-        is_remote_down || is_unseen || (node.expected() == Some("member") && !is_running)
+        // Only a DC that has seen the end of the node's shutdown expects it to be down.
+        is_remote_down || !node.is_remote() && !is_running && node.expected() != Some("down")
     });
     let requests = lost.flat_map(|node| node.attributes(|name| name == "shutdown"));
     for request in requests.map(NodeRef::id).collect::<Vec<_>>() {
@@ -268,6 +267,7 @@ pub(crate) mod tests {
         for (state, value) in [
             ("in_ccm='0' crmd='0' expected='member'", "0"),
             ("in_ccm='5' crmd='0' expected='member'", "0"),
+            ("in_ccm='5' crmd='0' join='down'", "0"),
             ("in_ccm='5' crmd='5' expected='member'", "99"),
             ("in_ccm='0' crmd='0' expected='down'", "99"),
             ("id='far' in_ccm='true' remote_node='true'", "99"),

@@ -39,6 +39,13 @@ fn a_commit_token_is_repeated_when_its_link_comes_up() {
     assert_eq!(summary.failed, []);
 }
 
+/// [CTRL-34] A controller exits during its shutdown, before a new DC has had its history.
+#[test]
+fn the_shutdown_request_of_an_unknown_member_does_not_end_the_wait_for_it() {
+    let summary = campaign(&WholeCampaign, 371_838_040_444, CampaignExtent::Seeds(1), None, |_| {});
+    assert_eq!(summary.failed, []);
+}
+
 /// [TRANS-18] A guest dies while its probes fill the job limit of its host.
 #[test]
 fn a_connection_is_monitored_despite_the_job_limit() {
