@@ -5,6 +5,7 @@
 
 use std::time::Instant;
 
+use cib_status::REMOVED_RESOURCES;
 use ha_xml::{Document, EditError, Form, NodeRef};
 use pcmk_client::ipc::{Client, Error};
 use pcmk_types::codes::{ExitCode, ReturnCode};
@@ -83,6 +84,8 @@ pub(crate) struct ResourceOperation<'a> {
     pub(crate) provider: Option<&'a str>,
     /// The agent's name, which is `type` in the CIB.
     pub(crate) kind: &'a str,
+    /// The deleted resources that still have a history, with spaces between them.
+    pub(crate) removed: &'a str,
 }
 
 impl Controller {
@@ -111,9 +114,14 @@ impl Controller {
         &mut self,
         node: Option<&str>,
         router: Option<&str>,
+        removed: &str,
     ) -> Result<(), ReturnCode> {
         let connection_host = router.filter(|router| node != Some(router));
-        let attributes = [("on_node", node), ("router_node", connection_host)];
+        let attributes = [
+            ("on_node", node),
+            ("router_node", connection_host),
+            (REMOVED_RESOURCES, Some(removed)),
+        ];
         let text = message::element("data_for_probe_again", &attributes);
         let data = Document::parse(text.as_bytes()).map_err(|_| EINVAL)?;
         self.send("probe_again", router.or(node), &data)
@@ -183,6 +191,7 @@ fn operation_xml(operation: ResourceOperation<'_>) -> Result<Document, EditError
         (root, "on_node", Some(operation.node)),
         (root, "router_node", is_remote.then_some(operation.router)),
         (root, "mode", operation.cib_only.then_some("cib")),
+        (root, REMOVED_RESOURCES, Some(operation.removed)),
         (primitive, "id", Some(operation.id)),
         (primitive, "long-id", operation.long_id),
         (primitive, "class", Some(operation.class)),

@@ -17,6 +17,8 @@ pub const RECORDED_TIME: &str = "recorded-rc-change";
 pub const MAY_BE_PROMOTED: &str = "may-be-promoted";
 const CLAIM_ORIGIN: &str = "claim";
 const REFRESHED_CLAIM_ORIGIN: &str = "refreshed_claim";
+/// [CLAIM-18] The attribute in which a request for a refresh lists the deleted resources.
+pub const REMOVED_RESOURCES: &str = "removed_resources";
 
 /// One action in a resource's history.
 #[derive(Clone, Copy, Debug)]
@@ -28,7 +30,7 @@ pub struct Entry<'a>(pub NodeRef<'a>);
 pub struct ClaimEntry {
     /// Whether the resource may be promoted.
     pub is_promoted: bool,
-    /// Whether an administrator has asked for the probe.
+    /// Whether an administrator has given the resource up, in case it is deleted (CLAIM-18).
     pub is_refreshed: bool,
 }
 

@@ -289,7 +289,7 @@ impl Executors {
         if task == "reprobe" && action.attr("on_node").is_none() {
             // A reprobe of all nodes reaches only cluster nodes. The client expects one reply.
             let system = system::TRANSITIONER.to_owned();
-            let requester = &Requester { system, host: None, user: requester.user.clone() };
+            let requester = &Requester { system, host: None, ..requester.clone() };
             for resources in self.remote.values_mut().filter(|resources| resources.is_ready()) {
                 resources.invoke(rt.now(), &Invocation { requester, ..request });
             }

@@ -54,6 +54,8 @@ struct Cleaner<'a> {
     args: &'a Args,
     /// `None` if `CIB_file` is set. The command is then a dry run.
     controller: Option<Controller>,
+    /// [CLAIM-18] The deleted resources that still have a history, with spaces between them.
+    removed: String,
     output: &'a mut Output,
 }
 
@@ -69,7 +71,11 @@ impl<'a> Cleaner<'a> {
                 Some(Controller::connect(TOOL).map_err(CommandError::ConnectController)?)
             }
         };
-        Ok(Self { cluster: &session.cluster, args, controller, output })
+        let cluster = &session.cluster;
+        let top_level = cluster.top_level.iter().map(|rsc| &cluster[*rsc]);
+        let removed: Vec<&str> =
+            top_level.filter(|rsc| rsc.is(RscFlags::REMOVED)).map(|rsc| &*rsc.id).collect();
+        Ok(Self { cluster, args, controller, removed: removed.join(" "), output })
     }
 
     /// Waits until the controller has replied to all requests.
@@ -156,6 +162,7 @@ impl<'a> Cleaner<'a> {
             class,
             provider,
             kind,
+            removed: &self.removed,
         })
     }
 
@@ -366,7 +373,7 @@ pub(super) fn refresh(
     let cleared = cleaner.clear_fail_counts(session.node, None, Scope::AllHistory);
     let router = router.map(|router| &*cluster[router].name);
     if let Some(controller) = &mut cleaner.controller {
-        controller.reprobe(host, router)?;
+        controller.reprobe(host, router, &cleaner.removed)?;
     }
     cleaner.wait_for_replies()?;
     // A failure to clear the fail counts does not prevent the probes, but it fails the command.

@@ -207,6 +207,9 @@ impl Controller {
             system: from.to_owned(),
             host: host.map(str::to_owned),
             user: message.attr("crm_user").map(str::to_owned),
+            removed_resources: data(message)
+                .and_then(|action| action.attr(cib_status::REMOVED_RESOURCES))
+                .map(str::to_owned),
         };
         let action = data(message).map_or_else(|| element("none", &[]), Document::from_node);
         let task = message.attr("crm_task").unwrap_or_default();

@@ -18,6 +18,8 @@ use crate::local_resources::xpath::quoted;
 impl LocalResources {
     /// Reads a page of the executor's claims. The connection is ready after the last one.
     pub(crate) fn on_claims(&mut self, reply: NodeRef<'_>) {
+        // [CLAIM-15] The executor may have refreshed the claims by itself.
+        self.refreshed_while_configured.clear();
         match claims::xml::read_page(reply, &mut self.claims) {
             Some(after) => self.link.claims(&mut self.out, after),
             None => self.become_ready(),
@@ -123,7 +125,9 @@ impl LocalResources {
             return;
         };
         let is_promoted = claim.role == Role::Promoted;
-        let entry = ClaimEntry { is_promoted, is_refreshed: claim.state == State::Refreshed };
+        let is_refreshed =
+            claim.state == State::Refreshed && !self.refreshed_while_configured.contains(rsc);
+        let entry = ClaimEntry { is_promoted, is_refreshed };
         let entry = entry.write(xml.document_mut(), resource, rsc, &self.host.name, seconds(now));
         // After a refresh, the claim's state no longer shows whether `migrate_to` has ended.
         // An empty value replaces the target of an earlier migration.

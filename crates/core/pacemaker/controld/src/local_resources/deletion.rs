@@ -52,6 +52,9 @@ impl LocalResources {
         let is_connection =
             self.registered_agent(&rsc).is_some_and(|agent| self.is_own_connection(agent));
         self.registered.remove(&rsc);
+        if let Some((requester, _)) = &deletion.reply_to {
+            self.note_refresh(&rsc, requester);
+        }
         self.override_claim(&rsc, deletion.is_refresh);
         if is_connection {
             self.drop_connection_monitors(&rsc);
@@ -67,6 +70,20 @@ impl LocalResources {
             &mut self.out,
             Deletion { rsc: rsc.to_owned(), reply_to: None, is_refresh },
         );
+    }
+
+    /// [CLAIM-18] Records whether a resource must still be stopped if it is deleted before its probe.
+    fn note_refresh(&mut self, rsc: &str, requester: &Requester) {
+        let was_noted = self.refreshed_while_configured.remove(rsc);
+        let is_settled = self.claims.get(rsc).is_some_and(|claim| match claim.state {
+            State::Settled => true,
+            State::Refreshed => was_noted,
+            // The refresh may be the remedy for a stop that cannot succeed.
+            State::Unfinished { .. } => false,
+        });
+        if is_settled && requester.knows_as_configured(rsc) {
+            self.refreshed_while_configured.insert(rsc.to_owned());
+        }
     }
 
     /// Does to the controller's copy of a claim what an unregistration does to the executor's.
@@ -250,6 +267,7 @@ impl LocalResources {
         let mut resources: BTreeSet<String> = self.history.keys().cloned().collect();
         resources.extend(self.unverified_claims());
         for rsc in resources {
+            self.note_refresh(&rsc, requester);
             // A connection stays registered, because otherwise its remote node would leave the
             // cluster.
             if self.recorded_agent(&rsc).is_some_and(|agent| agent.is_connection()) {

@@ -2,6 +2,7 @@
 
 use ha_xml::{Document, NodeRef};
 use pcmk_types::Task;
+use pcmk_types::key::clone_strip;
 
 use crate::local_resources::op::{Agent, Op};
 
@@ -25,12 +26,22 @@ pub(crate) struct Requester {
     pub(crate) host: Option<String>,
     /// `crm_user` of the message.
     pub(crate) user: Option<String>,
+    /// The resources that the sender has seen in the status but not in the configuration, with
+    /// spaces between them. Upstream's tools send no such list.
+    pub(crate) removed_resources: Option<String>,
 }
 
 impl Requester {
     /// Whether the request is an action of a transition.
     pub(crate) fn is_transition(&self) -> bool {
         self.system == "tengine"
+    }
+
+    /// Whether the sender has shown that a resource was configured when it sent the request.
+    pub(crate) fn knows_as_configured(&self, rsc: &str) -> bool {
+        self.removed_resources.as_deref().is_some_and(|removed| {
+            removed.split_whitespace().all(|id| clone_strip(id) != clone_strip(rsc))
+        })
     }
 
     /// Whether the user is exempt from ACLs.

@@ -1,6 +1,6 @@
 //! The state of one executor's resources, and the handling of that executor's messages.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use agents::MetadataCache;
 use agents::alerts::{Alert, Event, Timestamp};
@@ -85,6 +85,8 @@ pub(crate) struct LocalResources {
     pub(crate) claims: Ledger,
     /// The timeouts of the actions that were running when their claims were refreshed, by resource.
     pub(crate) timeouts_at_refresh_ms: BTreeMap<String, i32>,
+    /// [CLAIM-18] The resources whose claims were settled and configured at their last refresh.
+    pub(crate) refreshed_while_configured: BTreeSet<String>,
     /// The awaited notifications that the CIB shows, by resource and task, with their nodes.
     pub(crate) reported_notifications: BTreeMap<(String, Task), String>,
     /// Whether the executor keeps claims. Upstream's does not.
@@ -133,6 +135,7 @@ impl LocalResources {
             history: BTreeMap::new(),
             claims: Ledger::default(),
             timeouts_at_refresh_ms: BTreeMap::new(),
+            refreshed_while_configured: BTreeSet::new(),
             reported_notifications: BTreeMap::new(),
             executor_keeps_claims: false,
             executor_is_new: false,

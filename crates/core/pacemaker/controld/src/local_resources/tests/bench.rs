@@ -175,12 +175,13 @@ impl Bench {
 
     /// Delivers a message about resources.
     pub(super) fn send(&mut self, task: &str, system: &str, user: Option<&str>, action: &str) {
+        let doc = Document::parse(action.as_bytes()).expect("XML");
         let requester = Requester {
             system: system.to_owned(),
             host: Some("n2".to_owned()),
             user: user.map(str::to_owned),
+            removed_resources: doc.root().attr(cib_status::REMOVED_RESOURCES).map(str::to_owned),
         };
-        let doc = Document::parse(action.as_bytes()).expect("XML");
         let request = Invocation { task, requester: &requester, action: Some(doc.root()) };
         self.resources.invoke(self.now, &request);
         self.settle();

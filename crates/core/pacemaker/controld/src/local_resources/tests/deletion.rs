@@ -171,3 +171,25 @@ fn an_action_that_outlasts_a_refresh_leaves_no_entry() {
     bench.exit_agent(0);
     assert_eq!(bench.outputs().last(), Some(&format!("cib-delete {HISTORY}")));
 }
+
+/// [CLAIM-18] The scheduler drops a deleted resource whose claim is shown as refreshed.
+#[test]
+fn only_a_refresh_after_the_deletion_gives_up_a_running_service() {
+    let refresh = |bench: &mut Bench, task: &str, removed: &str| {
+        let request =
+            delete().replacen("<rsc_op", &format!("<rsc_op removed_resources='{removed}'"), 1);
+        bench.send(task, "crm_resource", None, &request);
+        super::claims::shown_claim(bench).expect("a claim").is_refreshed
+    };
+    for task in ["lrm_delete", "reprobe"] {
+        let mut bench = Bench::new().running();
+        assert!(!refresh(&mut bench, task, ""), "{task}");
+        assert!(!refresh(&mut bench, task, "web2"), "{task}");
+        assert!(refresh(&mut bench, task, "db web"), "{task}");
+
+        let mut bench = Bench::new().running();
+        bench.execute("stop", "");
+        bench.exit_agent(1);
+        assert!(refresh(&mut bench, task, ""), "{task} after a failed stop");
+    }
+}

@@ -441,6 +441,7 @@ const RARE_SITUATIONS: &[(u64, &str)] = &[
     (277_012, "[PLAN-15] the remote target of an interrupted migration is disconnected"),
     (280_443, "[SCHED-104] the stop of a guest's container fails without fencing"),
     (284_179, "[SCHED-53] a failure is overdue while its node cannot be fenced"),
+    (287_561, "[CLAIM-18] a resource is deleted between a refresh and its probe"),
     (209_875, "[SCHED-56] a node is fenced while a cloned group starts"),
     (50_767_073_226, "the only other member runs no Pacemaker, so a fencing fails"),
     (50_767_073_531, "[CLAIM-10] a start outlives the executor and the controller"),

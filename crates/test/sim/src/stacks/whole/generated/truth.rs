@@ -94,8 +94,11 @@ pub(super) struct Episode {
     /// Something has changed that concerns every resource, such as quorum or a cluster option.
     pub affects_all: bool,
     pub has_node_change: bool,
-    /// For a moment, no node has had a controller, so the cluster has lost its status.
-    pub has_restarted: bool,
+    /// A node was removed from the CIB, perhaps to return with another name.
+    pub has_purged_node: bool,
+    /// The nodes that have neither joined nor been fenced since a moment without any controller,
+    /// in which the cluster lost its status.
+    pub forgotten: BTreeSet<Node>,
     /// An earlier fault has left a remote connection with a failure. When that expires or is
     /// cleaned up, the connection has another possible host, which may change the placement.
     pub has_failed_connection: bool,

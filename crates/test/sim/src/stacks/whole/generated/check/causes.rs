@@ -35,7 +35,8 @@ pub(in crate::stacks::whole::generated) fn fencing_cause(
                 && (truth.nodes[&origin].is_suspect
                     || truth.episode.affects_all
                     || truth.episode.has_replaced_cib)
-                || truth.episode.has_restarted && !truth.nodes[&origin].ring.contains(&target)
+                || truth.episode.forgotten.contains(&target)
+                    && !truth.nodes[&origin].ring.contains(&target)
         }
     };
     // A remote node shares the fate of its host if no other node may take the connection.

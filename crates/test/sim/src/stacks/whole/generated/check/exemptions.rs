@@ -252,7 +252,7 @@ const EXEMPTIONS: &[Exemption] = &[
             let own = truth.instances.iter().filter(|(_, instance)| instance.rsc == it.id());
             let mut numbers = own.filter_map(|(id, _)| id.number);
             // The default `clone-max` is lower by one while a node is being renamed.
-            let is_lowered = truth.episode.has_node_change && it.meta("clone-max").is_none();
+            let is_lowered = truth.episode.has_purged_node && it.meta("clone-max").is_none();
             let limit = it.limit(Role::Started) - usize::from(is_lowered);
             !it.config.is_on(&STOP_ORPHAN_RESOURCES) && numbers.any(|it| it as usize >= limit)
         },

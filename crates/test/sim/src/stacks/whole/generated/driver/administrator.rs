@@ -116,7 +116,10 @@ impl Driver {
             ..FailureFilter::default()
         };
         self.call_attrd(console, attrd::Request::ClearFailures(failures));
-        let mut route = format!("on_node='{name}'");
+        let ever = self.truth.versions.iter().flat_map(|config| config.members());
+        let removed = ever.map(|it| it.id()).filter(|id| config.member(id).is_none());
+        let removed = removed.collect::<Vec<_>>().join(" ");
+        let mut route = format!("on_node='{name}' removed_resources='{removed}'");
         route.extend((name != router).then(|| format!(" router_node='{router}'")));
         let message = request(task, &format!("crm_host_to='{router}'"), &data(&route));
         self.run_tool(console, controld::SERVICE, &[hello(), message]);

@@ -186,7 +186,7 @@ impl Driver {
             }
             None => config.remove_node(node),
         }
-        self.truth.episode.affects_all = true;
+        (self.truth.episode.affects_all, self.truth.episode.has_purged_node) = (true, true);
         let xpath = format!("//node[@uname='{name}']|//node_state[@uname='{name}']");
         self.call_cib(console, "crm_node", Call::delete_all(&xpath));
         self.write_config(config);

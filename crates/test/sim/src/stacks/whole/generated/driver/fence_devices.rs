@@ -150,6 +150,7 @@ impl Driver {
         }
         if is_ok {
             self.truth.node(target).unfenced_power_loss_at = None;
+            self.truth.episode.forgotten.remove(&target);
         }
         let result = if is_ok { "succeeded" } else { "failed" };
         self.narrate(

@@ -135,8 +135,9 @@ impl Driver {
         }
         if daemon == CONTROLLER {
             self.on_controller_state(node, "");
-            let mut nodes = self.truth.nodes.values();
-            self.truth.episode.has_restarted |= nodes.all(|it| it.controller_state.is_empty());
+            if self.truth.nodes.values().all(|it| it.controller_state.is_empty()) {
+                self.truth.episode.forgotten = self.truth.nodes.keys().copied().collect();
+            }
         }
         match status {
             Some(FATAL) => {
@@ -168,6 +169,9 @@ impl Driver {
             self.wait.due_at = Some(self.truth.now);
         }
         self.truth.node(node).controller_state = state;
+        if ["S_NOT_DC", "S_POLICY_ENGINE"].contains(&state) {
+            self.truth.episode.forgotten.remove(&node);
+        }
         if self.site.has(Trait::RacingAgents) {
             self.hurry_agents(node);
         }
