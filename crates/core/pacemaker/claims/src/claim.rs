@@ -95,6 +95,23 @@ impl Claim {
             self.awaited_notifications.insert(task.clone(), Vec::from_iter(all).join(" "));
         }
     }
+
+    /// [CLAIM-10] Ends the wait for the post-notification of a task on these nodes.
+    pub(crate) fn receive_notification<'a>(
+        &mut self,
+        task: &Task,
+        nodes: impl IntoIterator<Item = &'a str>,
+    ) {
+        let awaited = self.awaited_notifications.remove(task).unwrap_or_default();
+        // A later post-demote could follow a promotion, and make the agent end its replication.
+        if *task != Task::Demote {
+            let named: BTreeSet<&str> = nodes.into_iter().collect();
+            self.await_notification(
+                task,
+                awaited.split_whitespace().filter(|it| !named.contains(it)),
+            );
+        }
+    }
 }
 
 /// Whether a parameter is a CIB secret, whose value the executor reads from a file.

@@ -261,7 +261,7 @@ impl Ledger {
             return;
         };
         if call.meta("notify_type") == Some("post") {
-            claim.awaited_notifications.remove(&task);
+            claim.receive_notification(&task, call.notified_nodes(task.as_str()));
             if task == Task::Stop {
                 claim.awaited_notifications.retain(|task, _| !MISSED_STOPS.contains(task));
             }

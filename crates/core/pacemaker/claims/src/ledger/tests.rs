@@ -185,3 +185,25 @@ fn only_instances_of_the_same_group_member_are_peers() {
         assert_eq!(Vec::from_iter(&ledger.get(rsc).unwrap().peers), peers, "{rsc}");
     }
 }
+
+/// [CLAIM-10]
+#[test]
+fn a_post_notification_ends_the_wait_only_for_the_nodes_that_it_names() {
+    let agent = Agent { class: "ocf".into(), provider: Some("p".into()), name: "db".into() };
+    for (task, rest) in [("stop", Some("n3")), ("start", Some("n3")), ("demote", None)] {
+        let mut ledger = Ledger::default();
+        ledger.restore("db".into(), Claim::new(agent.clone(), Parameters::new()));
+        let mut notify = |kind, nodes| {
+            let list = format!("{task}_uname");
+            let parameters = [("type", kind), ("operation", task), (&*list, nodes)]
+                .map(|(name, it)| (format!("{META}notify_{name}"), it.to_owned()));
+            let (agent, action, parameters) = (&agent, &Task::Notify, &parameters[..]);
+            let call = Call { rsc: "db", agent, action, parameters, timeout_ms: 1, began_s: 0 };
+            ledger.complete(&call, Outcome { status: ExecStatus::Done, exit: 0 });
+            ledger.get("db").unwrap().awaited_notifications.get(&task.into()).cloned()
+        };
+        notify("pre", "n1 n3");
+        assert_eq!(notify("post", "n1").as_deref(), rest, "{task}");
+        assert_eq!(notify("post", "n3"), None, "{task}");
+    }
+}

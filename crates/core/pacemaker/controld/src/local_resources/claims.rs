@@ -188,7 +188,7 @@ impl LocalResources {
         if agent.is_connection() && found_nothing(op) {
             self.claims.release(&op.rsc);
         }
-        self.withdraw_notifications(&op.rsc);
+        self.withdraw_notifications(op);
     }
 
     /// [CLAIM-11] Reports to the DC how long a request may wait behind earlier actions of its
@@ -227,11 +227,15 @@ impl LocalResources {
         })
     }
 
-    /// Deletes the reported notifications that a resource no longer waits for.
-    fn withdraw_notifications(&mut self, rsc: &str) {
-        let claim = self.claims.get(rsc);
+    /// Deletes the reported notifications that a resource no longer waits for after `op`. If that
+    /// is a post-notification for only some of the nodes, the rest is reported again later.
+    fn withdraw_notifications(&mut self, op: &Op) {
+        let (rsc, claim) = (op.rsc.as_str(), self.claims.get(&op.rsc));
+        let is_post = op.status.is_some() && op.meta("notify_type") == Some("post");
+        let received = op.meta("notify_operation").filter(|_| is_post).map(Task::from);
         let is_obsolete = |(of, task): &(String, Task), _: &mut String| {
-            of == rsc && claim.is_none_or(|it| !it.awaited_notifications.contains_key(task))
+            let is_awaited = claim.is_some_and(|it| it.awaited_notifications.contains_key(task));
+            of == rsc && (!is_awaited || received.as_ref() == Some(task))
         };
         for ((_, task), _) in
             self.reported_notifications.extract_if(.., is_obsolete).collect::<Vec<_>>()

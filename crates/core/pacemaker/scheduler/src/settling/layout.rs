@@ -24,6 +24,16 @@ pub(super) fn runs_as_much(one: &Layout, other: &Layout) -> bool {
     })
 }
 
+/// The number of resources that lose an instance or a promotion on the way from `from` to `to`.
+pub(super) fn interruptions(from: &Layout, to: &Layout) -> usize {
+    let loses = |old: &[NodeIdx], new: &[NodeIdx]| old.iter().any(|node| !new.contains(node));
+    from.iter()
+        .filter(|(id, it)| {
+            loses(&it.nodes, &to[*id].nodes) || loses(&it.promoted, &to[*id].promoted)
+        })
+        .count()
+}
+
 impl Plan {
     /// The placement after this plan's transition.
     pub(crate) fn outcome(&self) -> Layout {

@@ -12,7 +12,7 @@ use sansio::mutant;
 use sched_model::options::PlacementStrategy;
 use sched_model::{Cluster, NodeIdx, ResourceKind, RscFlags, RscIdx};
 
-use self::layout::{has_same_nodes, runs_as_much};
+use self::layout::{has_same_nodes, interruptions, runs_as_much};
 use crate::common::resources::primitives;
 use crate::exclusions::{Exclusions, Layout, layout_id};
 use crate::plan::Plan;
@@ -64,7 +64,7 @@ pub(crate) fn plan(cluster: &Cluster, log_options: ScoreLogOptions) -> Plan {
     let alternatives = after_abort.iter().filter(|it| runs_as_much(it, direct));
     let Some(target) = std::iter::once(direct)
         .chain(alternatives)
-        .min_by_key(changes)
+        .min_by_key(|layout| (interruptions(&current, layout), changes(layout)))
         .filter(|it| !is_same(it, &layouts[0]))
     else {
         return first;

@@ -441,6 +441,8 @@ const RARE_SITUATIONS: &[(u64, &str)] = &[
     (277_012, "[PLAN-15] the remote target of an interrupted migration is disconnected"),
     (280_443, "[SCHED-104] the stop of a guest's container fails without fencing"),
     (284_179, "[SCHED-53] a failure is overdue while its node cannot be fenced"),
+    (285_127, "[SCHED-52] a move is aborted, and the resource returns before its dependent starts"),
+    (285_235, "[CLAIM-10] the post-stop of a fencing precedes that of a restart"),
     (287_561, "[CLAIM-18] a resource is deleted between a refresh and its probe"),
     (209_875, "[SCHED-56] a node is fenced while a cloned group starts"),
     (50_767_073_226, "the only other member runs no Pacemaker, so a fencing fails"),
