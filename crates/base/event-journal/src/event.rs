@@ -1,6 +1,8 @@
 //! The events. Their names and fields are a stored format, and nodes with different releases
 //! exchange them. Add variants, or fields with a default, but never rename or remove one.
 
+use std::collections::BTreeMap;
+
 use pcmk_types::ocf::{self, agent_status_text};
 use pcmk_types::{ExecStatus, Task};
 use sansio::edge::Output;
@@ -115,6 +117,9 @@ pub enum Event {
         /// The IDs of all bundles, if the event's source knows the configuration.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         bundles: Option<Vec<String>>,
+        /// For each guest node, the ID of its virtual machine or container.
+        #[serde(default, skip_serializing_if = "is_default")]
+        containers: BTreeMap<String, String>,
     },
     /// These primitives have left the configuration, or at least their clone or bundle.
     ServicesRemoved {

@@ -245,6 +245,12 @@ impl Controller {
             Timer::TransitionDelay => fsm.raise(Signal::Calculate("Transition delay expired")),
             Timer::Respawn => self.scheduler().schedule(),
             Timer::Recheck => scheduling::recheck(rt, fsm, &mut self.cib),
+            // [CTRL-86] An idle DC has the recheck timer instead.
+            Timer::RuleChange if self.transition.is_complete() => {}
+            Timer::RuleChange => {
+                Options::query(rt, &mut self.cib);
+                self.abort(Abort::restart("A date rule has changed its result"));
+            }
             Timer::QuorumSettled => self.abort(Abort::restart("Quorum gained")),
             Timer::NodePending => self.membership().on_node_pending_timeout(),
             Timer::Escalation => self.escalate_shutdown(),

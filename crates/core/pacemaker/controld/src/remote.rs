@@ -17,6 +17,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::local_resources::{ConnectionRequest, ConnectionResult};
 use cib::Operation;
+use event_journal::Event;
 use ha_xml::{Document, NodeRef};
 use messaging::ipc::Codec;
 use pcmk_proto::executor::LACKS_WATCHDOG;
@@ -422,6 +423,12 @@ impl Remote<'_> {
                 Effect::Reprobe => status.force_probes(name),
                 Effect::NodeDown => {
                     status.node_down(name, std::mem::take(&mut node.is_shutting_down));
+                }
+                Effect::LastAnswer(at) => {
+                    let previous_run_ms =
+                        u64::try_from(now.mono.since(at).as_millis()).unwrap_or(0);
+                    let resource = name.clone();
+                    status.rt.journal(&Event::MonitorChanged { resource, previous_run_ms });
                 }
                 Effect::Report(call, result) => {
                     if let Some(local) = executors.local() {

@@ -55,6 +55,8 @@ sansio::timers! {
         Respawn => "return",
         /// `cluster-recheck-interval`, or the time that the scheduler asked for.
         Recheck => "recheck",
+        /// A date rule of the current graph has changed its result.
+        RuleChange => "rule",
         /// The membership has settled after quorum was gained.
         QuorumSettled => "quorum",
         /// `node-pending-timeout`
@@ -147,6 +149,11 @@ impl Runtime {
     /// The wall clock in seconds since 1970.
     pub(crate) fn epoch_s(&self) -> i64 {
         self.now.wall.0.div_euclid(1_000_000_000)
+    }
+
+    /// The whole seconds from now to a time since 1970, or zero if it has passed.
+    pub(crate) fn time_until(&self, time_s: i64) -> Duration {
+        Duration::from_secs(u64::try_from(time_s.saturating_sub(self.epoch_s())).unwrap_or(0))
     }
 
     pub(crate) fn machine(&self) -> &Arc<dyn Machine> {

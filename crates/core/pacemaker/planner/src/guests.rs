@@ -6,7 +6,7 @@ use cib_status::{NodeState, nodes};
 use ha_xml::NodeRef;
 
 /// For each guest node, the ID of its virtual machine or container.
-pub(crate) fn containers(cib: NodeRef<'_>) -> BTreeMap<String, String> {
+pub fn containers(cib: NodeRef<'_>) -> BTreeMap<String, String> {
     let mut remotes = nodes(cib).filter(|node| node.is_remote()).map(NodeState::id).peekable();
     let resources = cib.child("configuration").and_then(|all| all.child("resources"));
     let Some(resources) = resources.filter(|_| remotes.peek().is_some()) else {

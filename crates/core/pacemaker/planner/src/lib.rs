@@ -51,6 +51,7 @@ pub use self::absences::Absence;
 pub use self::attempts::Attempt;
 pub use self::doubts::Doubts;
 pub use self::guard::{Guard, Holder};
+pub use self::guests::containers as guest_containers;
 pub use self::late_arrivals::{PendingMigration, Source};
 use self::notable::Notable;
 pub use self::pending::{busy_resources, pending_actions};
@@ -178,6 +179,7 @@ impl Planner {
             unprobed_targets::assume_reached(&mut input);
             migrations::drop_stale_migrate_from(&mut input);
             migrations::settle_unanswered(&mut input);
+            migrations::drop_pending_cleanup(&mut input);
             migrations::assume_started_on_target(&mut input);
             if lacks_quorum && options.no_quorum != NoQuorumPolicy::Ignore {
                 migrations::suspend_until_fencing(&mut input);

@@ -128,6 +128,24 @@ pub(crate) fn settle_unanswered(input: &mut Document) {
     open.into_iter().for_each(|(entry, time_s)| advance(input, entry, time_s));
 }
 
+/// [PLAN-16] Removes the pending stop on the source of a migration that has succeeded. The scheduler
+/// would take the resource for active on both nodes, and restart it on the target.
+pub(crate) fn drop_pending_cleanup(input: &mut Document) {
+    let stops = entries(input, &Task::MigrateTo).filter_map(|(source, migrate_to)| {
+        let stop = source.last().filter(|it| it.is_pending() && it.task() == Task::Stop)?;
+        let arrival = on_target(input.root(), source, migrate_to)?.last_action()?;
+        let has_arrived = migrate_to.is_success_of(&Task::MigrateTo)
+            && arrival.is_success_of(&Task::MigrateFrom)
+            && arrival.migration_source() == migrate_to.migration_source()
+            && !arrival.transition_order(migrate_to).is_some_and(Ordering::is_lt);
+        has_arrived.then(|| stop.0.id())
+    });
+    for stop in Vec::from_iter(stops) {
+        // Only the root element cannot be removed.
+        let _ = input.remove(stop);
+    }
+}
+
 /// [PLAN-11] Presents a lost source's pending `migrate_to` as a pending start there, once its
 /// target has stopped the resource. Every graph would repeat that stop until the source is fenced.
 pub(crate) fn suspend_until_fencing(input: &mut Document) {

@@ -1,12 +1,13 @@
-//! Reads the parameters of a remote connection without evaluating rules.
+//! Reads the parameters of a remote connection.
 
 use ha_xml::NodeRef;
 use pcmk_types::secret::CIB_SECRET;
+use sched_model::attributes::Attrs;
 
-/// The parameters of a connection, if they are the same on all nodes and at all times.
 pub(crate) struct Parameters<'a>(Vec<(&'a str, &'a str)>);
 
 impl<'a> Parameters<'a> {
+    /// The parameters of a connection, if they are the same on all nodes and at all times.
     pub(crate) fn of(primitive: NodeRef<'a>) -> Option<Self> {
         let mut found = Self(Vec::new());
         for set in primitive.elements().filter(|set| set.is("instance_attributes")) {
@@ -20,6 +21,12 @@ impl<'a> Parameters<'a> {
             }
         }
         Some(found)
+    }
+
+    /// The parameters that the scheduler has evaluated for one node, unless one is a secret.
+    pub(crate) fn evaluated(parameters: &'a Attrs) -> Option<Self> {
+        let pairs = Vec::from_iter(parameters.iter().map(|(name, value)| (&**name, &**value)));
+        pairs.iter().all(|(_, value)| *value != CIB_SECRET).then_some(Self(pairs))
     }
 
     pub(crate) fn get(&self, name: &str) -> Option<&'a str> {

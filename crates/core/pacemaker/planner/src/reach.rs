@@ -7,6 +7,7 @@ use cib_status::nodes;
 use ha_xml::{Document, NodeRef};
 use pcmk_types::boolean::is_true;
 use pcmk_types::key::clone_strip;
+use sched_model::attributes::Attrs;
 use sched_model::{Cluster, RscFlags, UnpackOptions};
 use scheduler::{Plan, Reach};
 
@@ -38,6 +39,16 @@ impl<'a> Constraints<'a> {
             let found = plan.resources.iter().find(|it| *it.def.id == *clone_strip(rsc));
             is_true(maintenance) || found.is_some_and(|it| !it.is(RscFlags::MANAGED))
         })
+    }
+
+    /// The parameters of a remote node's connection on each cluster node.
+    pub(crate) fn connection_parameters(&self, id: &str) -> Vec<Attrs> {
+        let evaluate = |plan: &Plan| {
+            let rsc = plan.find(id).filter(|rsc| plan[*rsc].is_remote_connection)?;
+            let hosts = plan.node_order.iter().filter(|node| !plan[**node].is_remote());
+            Some(hosts.map(|host| plan.evaluate_params(rsc, Some(*host))).collect())
+        };
+        self.plan().and_then(evaluate).unwrap_or_default()
     }
 
     fn reach_on(&self, node: &str) -> BTreeMap<String, Reach> {

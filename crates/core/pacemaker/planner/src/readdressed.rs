@@ -27,13 +27,19 @@ pub(crate) fn holds(
     let resources = cib.root().child("configuration").and_then(|it| it.child("resources"));
     let connections = LazyCell::new(|| {
         let all = resources.into_iter().flat_map(NodeRef::descendants).map(History);
-        all.filter(|it| it.is_connection()).map(|it| (it.id(), it.0)).collect::<BTreeMap<_, _>>()
+        let may_be_connection = |it: &History<'_>| {
+            it.0.is("primitive") && (it.is_connection() || it.0.attr("template").is_some())
+        };
+        all.filter(may_be_connection).map(|it| (it.id(), it.0)).collect::<BTreeMap<_, _>>()
     });
     let hold = |node: NodeState<'_>| {
         let (name, former) = (node.id(), node.0.attr(NodeState::ADDRESS)?);
         let ignores_port = mutant::active("REM-36/weaken");
-        let is_new = |new: &String| new != former && !(ignores_port && former.starts_with(new));
-        configured_address(*connections.get(name)?, name).filter(is_new)?;
+        let is_former = |new: &String| new == former || ignores_port && former.starts_with(new);
+        let configured = configured_addresses(*connections.get(name)?, constraints);
+        if configured.is_empty() || configured.iter().any(is_former) {
+            return None;
+        }
         let is_at_stake = |it: History<'_>| {
             may_be_active(it)
                 && !it.is_fence_device()
@@ -51,11 +57,22 @@ pub(crate) fn holds(
     nodes(cib.root()).filter(|node| node.is_remote()).filter_map(hold).collect()
 }
 
-/// `None` if rules, references, secrets or a template may set the address.
-fn configured_address(primitive: NodeRef<'_>, node: &str) -> Option<String> {
-    let parameters = Parameters::of(primitive).filter(|_| primitive.attr("template").is_none())?;
-    let (server, port) = parameters.address(node);
-    Some(remote_address(server, port))
+/// The addresses that the possible hosts would connect to. The list is empty if a secret hides them.
+fn configured_addresses(primitive: NodeRef<'_>, constraints: &Constraints<'_>) -> Vec<String> {
+    let node = primitive.xml_id().unwrap_or_default();
+    let address = |parameters: Parameters<'_>| {
+        let (server, port) = parameters.address(node);
+        remote_address(server, port)
+    };
+    // Evaluating rules, references and templates needs the whole configuration.
+    match Parameters::of(primitive).filter(|_| primitive.attr("template").is_none()) {
+        Some(literal) => vec![address(literal)],
+        None => {
+            let all = constraints.connection_parameters(node);
+            let all = all.iter().map(|it| Parameters::evaluated(it).map(address));
+            all.collect::<Option<_>>().unwrap_or_default()
+        }
+    }
 }
 
 #[cfg(test)]
@@ -65,12 +82,19 @@ pub(crate) mod tests {
     use super::*;
     use crate::Doubts;
 
+    const AGENT: &str = "class='ocf' provider='pacemaker' type='remote'";
+    const SERVER: &str = "<instance_attributes id='i'><nvpair id='s' name='server' value='b'/></instance_attributes>";
+
     fn is_held(recorded: &str, last_task: &str, option: &str) -> bool {
+        let connection = format!("<primitive id='far' {AGENT}>{SERVER}</primitive>");
+        is_held_with(&connection, recorded, last_task, option)
+    }
+
+    fn is_held_with(connection: &str, recorded: &str, last_task: &str, option: &str) -> bool {
         let cib = format!(
             "<cib><configuration><crm_config><cluster_property_set id='o'><nvpair id='p' {option}/>\
-             </cluster_property_set></crm_config><resources><primitive id='far' class='ocf' \
-             provider='pacemaker' type='remote'><instance_attributes id='i'><nvpair id='s' \
-             name='server' value='b'/></instance_attributes></primitive><primitive id='db' \
+             </cluster_property_set></crm_config><nodes><node id='1' uname='n1'/><node id='2' \
+             uname='n2'/></nodes><resources>{connection}<primitive id='db' \
              class='lsb' type='db'/><primitive id='power' class='stonith' type='fence_x'/>\
              </resources></configuration><status><node_state id='far' remote_node='true' \
              in_ccm='5' {recorded}><lrm><lrm_resources><lrm_resource id='db'><lrm_rsc_op \
@@ -91,5 +115,28 @@ pub(crate) mod tests {
         assert!(!is_held(former, "stop", fencing));
         assert!(!is_held(former, "start", "name='stonith-enabled' value='false'"));
         assert!(!is_held(former, "start", "name='maintenance-mode' value='true'"));
+    }
+
+    #[test]
+    fn the_address_may_come_from_a_template_a_reference_or_a_rule() {
+        let holder = format!("<template id='t' {AGENT}>{SERVER}</template>");
+        let with_rule = |expression| {
+            format!(
+                "<primitive id='far' {AGENT}><instance_attributes id='j' score='5'><rule id='r' \
+                 score='1'>{expression}</rule><nvpair id='t' name='server' value='a'/>\
+                 </instance_attributes>{SERVER}</primitive>"
+            )
+        };
+        let reference = "<instance_attributes id-ref='i'/>";
+        for (connection, allows_former) in [
+            (format!("{holder}<primitive id='far' template='t'/>"), false),
+            (format!("{holder}<primitive id='far' {AGENT}>{reference}</primitive>"), false),
+            (with_rule("<date_expression id='e' operation='gt' start='2999-01-01'/>"), false),
+            (with_rule("<expression id='e' attribute='#uname' operation='eq' value='n2'/>"), true),
+        ] {
+            let is_held = |former| is_held_with(&connection, former, "start", "name='x' value='y'");
+            assert_eq!(is_held("node_address='a'"), !allows_former, "{connection}");
+            assert!(!is_held("node_address='b'"), "{connection}");
+        }
     }
 }

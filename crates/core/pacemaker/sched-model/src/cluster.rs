@@ -112,6 +112,8 @@ pub struct Cluster {
     /// Bundle containers that must stop after a failure. The stops are created when all history has
     /// been unpacked, because only then is each container's node known.
     pub containers_to_stop: Vec<RscIdx>,
+    /// [SCHED-106] The resources that are presumed active on guests without a connection.
+    pub awaiting_reconnect: Vec<(NodeIdx, RscIdx)>,
     pub param_checks: Vec<ParamCheck>,
     /// A cache of parameter digests.
     pub digest_cache: DigestCache,

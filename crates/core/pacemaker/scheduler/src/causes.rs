@@ -154,6 +154,17 @@ pub(crate) fn no_quorum() -> Cause {
         .with_remedy("Start or reconnect the missing nodes; `corosync-quorumtool` shows the votes.")
 }
 
+/// The ID of the rule that has turned maintenance mode on, if only one option set can do so.
+fn maintenance_rule(cluster: &Cluster) -> Option<&str> {
+    let options = cluster.document.root().child("configuration")?.child("crm_config")?;
+    let enables = |pair: ha_xml::NodeRef<'_>| {
+        pair.attr("name") == Some("maintenance-mode") && is_true(pair.attr("value"))
+    };
+    let mut sets = options.elements().filter(|set| set.elements().any(enables));
+    let set = sets.next().filter(|_| cluster.options.maintenance && sets.next().is_none())?;
+    set.child("rule")?.xml_id()
+}
+
 /// Why the cluster does not manage a resource.
 pub(crate) fn unmanaged(cluster: &Cluster, rsc: RscIdx) -> Cause {
     let cause = |text: &str| Cause::new("unmanaged", text).with_resource_origin(cluster, rsc);
@@ -162,6 +173,11 @@ pub(crate) fn unmanaged(cluster: &Cluster, rsc: RscIdx) -> Cause {
         return cause("fencing is enabled (stonith-enabled), but no fence device is configured")
             .with_origins_of(Some(&option(cluster, "stonith-enabled")))
             .with_remedy("Configure a fence device.");
+    }
+    if let Some(rule) = maintenance_rule(cluster) {
+        return cause(&format!("the cluster is in maintenance mode while rule {rule} applies"))
+            .with_config_origin(rule)
+            .with_remedy(format!("To end it earlier, change rule {rule}."));
     }
     if cluster.options.maintenance {
         return cause("the cluster is in maintenance mode")

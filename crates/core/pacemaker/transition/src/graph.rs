@@ -39,6 +39,8 @@ pub struct GraphSettings {
     pub migration_limit: Option<SharedStr>,
     /// When the scheduler must run again at the latest, in seconds since the epoch.
     pub recheck_by: Option<i64>,
+    /// [CTRL-86] When a date rule changes its result, which makes the graph obsolete.
+    pub valid_until: Option<i64>,
 }
 
 impl GraphSettings {

@@ -90,6 +90,7 @@ impl GraphReader {
             batch_limit: self.attr(element, "batch-limit"),
             migration_limit: self.attr(element, "migration-limit"),
             recheck_by: element.attr("recheck-by").and_then(integer),
+            valid_until: element.attr("valid-until").and_then(integer),
         })
     }
 

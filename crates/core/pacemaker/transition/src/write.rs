@@ -84,10 +84,10 @@ impl Writer<'_, '_> {
         self.set_optional(element, "batch-limit", settings.batch_limit.as_ref())?;
         self.set(element, "transition_id", &settings.id.to_string())?;
         self.set_optional(element, "migration-limit", settings.migration_limit.as_ref())?;
-        match settings.recheck_by {
-            Some(when) => self.set(element, "recheck-by", &when.to_string()),
-            None => Ok(()),
-        }
+        [("recheck-by", settings.recheck_by), ("valid-until", settings.valid_until)]
+            .into_iter()
+            .filter_map(|(name, time)| Some((name, time?)))
+            .try_for_each(|(name, time)| self.set(element, name, &time.to_string()))
     }
 
     fn input(&mut self, inputs: NodeId, input: &SynapseInput) -> Result<(), EditError> {

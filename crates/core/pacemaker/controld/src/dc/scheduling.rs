@@ -257,10 +257,7 @@ pub(crate) fn arm_recheck(
 ) {
     // An interval of 0 turns off polling only. Failure timeouts and rules still expire.
     let interval = Some(options.recheck_interval).filter(|interval| !interval.is_zero());
-    let requested = transition.recheck_by().map(|time| {
-        let left_s = u64::try_from(time.saturating_sub(rt.epoch_s())).unwrap_or(0);
-        Duration::from_secs(left_s).max(RECHECK_MIN)
-    });
+    let requested = transition.recheck_by().map(|time| rt.time_until(time).max(RECHECK_MIN));
     if let Some(delay) = requested.into_iter().chain(interval).chain(retry_delay).min() {
         rt.arm(Timer::Recheck, delay);
     }

@@ -190,6 +190,10 @@ impl Transition {
         // actions still report with the keys of earlier transitions. Keys hold an i32.
         self.next_number = messaging::counter::next_up_to(number, messaging::counter::INT_MAX);
         self.discard();
+        match current.exec.graph().settings.valid_until {
+            Some(time) => rt.arm(Timer::RuleChange, rt.time_until(time)),
+            None => rt.disarm(Timer::RuleChange),
+        }
         self.attempts.on_graph(rt.now().mono, current.exec.graph(), &self.doubts);
         (self.current, self.needs_pass) = (Some(current), true);
     }

@@ -41,6 +41,7 @@ impl ServiceSnapshots {
             nodes: cib_status::nodes(cib).map(services_of).collect(),
             fence_devices: devices.filter_map(NodeRef::xml_id).map(String::from).collect(),
             bundles: Some(bundles),
+            containers: planner::guest_containers(cib),
         });
     }
 }

@@ -14,7 +14,12 @@ impl LocalResources {
             && agent.class.eq_ignore_ascii_case("stonith")
         {
             let fence_devices = vec![op.rsc.clone()];
-            let event = Event::Services { nodes: Vec::new(), fence_devices, bundles: None };
+            let event = Event::Services {
+                nodes: Vec::new(),
+                fence_devices,
+                bundles: None,
+                containers: [].into(),
+            };
             self.out.push_back(Output::Journal(Box::new(event)));
         }
         if op.action != Task::Monitor && Action::is_recorded(&op.action) {

@@ -40,6 +40,8 @@ pub(super) enum Effect {
     NodeDown,
     /// What runs on the node is no longer known.
     Reprobe,
+    /// The connection is lost. The node was last known to work at this time.
+    LastAnswer(Mono),
     Report(i32, ConnectionResult),
     /// Record a stop that no transition has requested.
     ReportStop,
@@ -94,6 +96,9 @@ struct Running {
 pub(super) struct Connection {
     is_connected: bool,
     is_guest: bool,
+    /// When the latest poke or registration was sent, and the latest one that has had its reply.
+    asked_at: Mono,
+    answered_at: Mono,
     migration: Migration,
     queue: Vec<Queued>,
     running: Option<Running>,
@@ -143,7 +148,7 @@ impl Connection {
     /// The remote executor has accepted the registration.
     pub(super) fn on_registered(&mut self, now: Mono) {
         let Some(Running { queued, .. }) = self.take_waiting(Wait::Registration) else { return };
-        self.is_connected = true;
+        (self.is_connected, self.answered_at) = (true, self.asked_at);
         let is_start = queued.action.task == Task::Start;
         self.effects.push_back(Effect::Attach);
         self.effects.push_back(if is_start { Effect::NodeUp } else { Effect::NodeMoved });
@@ -167,6 +172,7 @@ impl Connection {
     /// The stream could not be opened, or has become unusable.
     pub(super) fn on_lost(&mut self, now: Mono, loss: Loss, reason: &str) {
         if self.is_connected {
+            self.effects.push_back(Effect::LastAnswer(self.answered_at));
             self.lose(loss, reason);
         } else if loss != Loss::Fenced
             && let Some(running) = self.take_waiting(Wait::Registration)
@@ -178,6 +184,7 @@ impl Connection {
 
     pub(super) fn on_poke(&mut self, now: Mono) {
         let Some(Running { queued, .. }) = self.take_waiting(Wait::Poke) else { return };
+        self.answered_at = self.asked_at;
         if !queued.has_succeeded {
             self.succeed(queued.action.call);
         }
@@ -226,6 +233,7 @@ impl Connection {
                 // [REM-3] A frozen or unreachable node does not close the stream.
                 Wait::Poke if mutant::active("REM-3/weaken") => self.succeed(call),
                 Wait::Poke => {
+                    self.effects.push_back(Effect::LastAnswer(self.answered_at));
                     self.report(call, ocf::UNKNOWN_ERROR, ExecStatus::Timeout, Some(SILENT));
                     self.lose(Loss::Dropped, SILENT);
                 }
@@ -262,6 +270,7 @@ impl Connection {
                 self.dial(now, queued, expiry);
             }
             Task::Monitor if self.is_connected => {
+                self.asked_at = now;
                 self.effects.push_back(Effect::Poke);
                 self.running = Some(Running { queued, wait: Wait::Poke, deadline: expiry, expiry });
             }
@@ -290,6 +299,7 @@ impl Connection {
     fn dial(&mut self, now: Mono, queued: Queued, expiry: Mono) {
         let timeout = remaining(now, expiry).min(ATTEMPT_MAX);
         let (server, port) = (queued.action.server.clone(), queued.action.port);
+        self.asked_at = now;
         self.effects.push_back(Effect::Dial { server, port, timeout });
         let deadline = now + timeout + DIAL_GRACE;
         self.running = Some(Running { queued, wait: Wait::Registration, deadline, expiry });

@@ -107,6 +107,7 @@ fn planned_change(summary: String) -> Option<Vec<Event>> {
         nodes: vec![it],
         fence_devices: Vec::new(),
         bundles: None,
+        containers: [].into(),
     });
     Some(source.into_iter().chain([decision]).collect())
 }

@@ -4,16 +4,19 @@
 //! two lengths: from the last sign of health to the next, and the time in which no node can have had
 //! the service [JOURNAL-5].
 
+mod initial;
+mod remotes;
+
 use std::collections::{BTreeMap, BTreeSet};
 
-use event_journal::{Action, ActionResult, Event, NodeServices};
+use event_journal::{Action, ActionResult, NodeServices};
 use pcmk_types::key::clone_strip;
 use pcmk_types::{Task, ocf};
 use sched_model::bundle::part_ids::{bundle_of_part, split_container_id};
 use serde::{Deserialize, Serialize};
 
 use super::coverage::Coverage;
-use super::entry::{Entry, UNKNOWN_INTERVAL, before, span_ms};
+use super::entry::{UNKNOWN_INTERVAL, before, span_ms};
 use super::merge::{is_failure, is_probe};
 
 /// One outage of a service. A clone is down only while none of its instances runs.
@@ -123,6 +126,10 @@ pub(super) struct Services {
     fence_devices: BTreeSet<String>,
     /// The bundles that any DC has listed. Logs have no such list, so only the IDs show a bundle there.
     bundles: Option<BTreeSet<String>>,
+    /// The guest node in each virtual machine or container.
+    guests: BTreeMap<String, String>,
+    /// The remote and guest nodes.
+    remotes: BTreeSet<String>,
     lost_nodes: BTreeSet<String>,
     coverage: Coverage,
     /// When a DC last listed the active resources.
@@ -134,54 +141,6 @@ pub(super) struct Services {
 }
 
 impl Services {
-    /// The state before the first entry. An instance whose first record shows it active, and is
-    /// not its start, has been active from the beginning. A DC's list of a node's services is the
-    /// first record of the instances that it leaves out, too.
-    pub(super) fn before(entries: &[Entry], is_partial: bool) -> Self {
-        let mut first: BTreeMap<(ServiceId, &str, &str), bool> = BTreeMap::new();
-        let (mut this, mut departed) = (
-            Self { coverage: Coverage::of(entries, is_partial), ..Self::default() },
-            BTreeSet::new(),
-        );
-        let mut listed: BTreeSet<&str> = BTreeSet::new();
-        for event in entries.iter().filter_map(Entry::event) {
-            let mut note = |id, is_promoted, node, was_active| {
-                let service = (clone_strip(id).to_owned(), is_promoted);
-                first.entry((service, node, id)).or_insert(was_active && !listed.contains(node));
-            };
-            match event {
-                Event::NodeState { node, is_member: false, .. } => _ = departed.insert(node),
-                Event::Services { nodes, fence_devices, bundles } => {
-                    if let Some(bundles) = bundles {
-                        this.bundles.get_or_insert_default().extend(bundles.iter().cloned());
-                    }
-                    this.fence_devices.extend(fence_devices.iter().cloned());
-                    for it in nodes.iter().filter(|it| it.is_online || departed.contains(&it.node))
-                    {
-                        it.started.iter().for_each(|id| note(id, false, &it.node, true));
-                        it.promoted.iter().for_each(|id| note(id, true, &it.node, true));
-                    }
-                    listed.extend(nodes.iter().filter(|it| it.is_online).map(|it| &*it.node));
-                }
-                Event::ActionStarted(action) | Event::ActionFinished(action, _) => {
-                    let task = Task::from(action.task.as_str());
-                    let arrives =
-                        is_probe(action) || matches!(task, Task::Start | Task::MigrateFrom);
-                    note(&action.resource, false, &action.node, !arrives);
-                    if arrives || matches!(task, Task::Promote | Task::Demote) {
-                        note(&action.resource, true, &action.node, task == Task::Demote);
-                    }
-                }
-                _ => {}
-            }
-        }
-        for ((service, node, id), _) in first.into_iter().filter(|(_, was_active)| *was_active) {
-            let holders = &mut this.services.entry(service).or_default().holders;
-            holders.insert((node.into(), id.into()), Presence::Serving { since_ms: i64::MIN });
-        }
-        this
-    }
-
     /// The number of outages so far. An outage is identified by its position.
     pub(super) fn outage_count(&self) -> usize {
         self.outages.len()
@@ -214,6 +173,11 @@ impl Services {
 
     pub(super) fn on_node_lost(&mut self, now: i64, node: &str, healthy: Healthy) {
         self.lost_nodes.insert(node.to_owned());
+        self.cut_off(now, node, healthy);
+    }
+
+    /// The services of a node may have ended after `healthy`.
+    fn cut_off(&mut self, now: i64, node: &str, healthy: Healthy) {
         for (service, id, presence) in self.held_by(node) {
             if presence != Presence::Uncertain {
                 self.set(now, &service, (node, &id), Some(Presence::Unreachable), healthy);
@@ -235,6 +199,7 @@ impl Services {
         for (service, id, _) in self.held_by(node) {
             self.set(now, &service, (node, &id), None, healthy);
         }
+        self.break_connection(now, node, healthy);
     }
 
     /// A node that has returned without a reset may still have its services. A node without records
@@ -280,7 +245,8 @@ impl Services {
     }
 
     pub(super) fn on_action_started(&mut self, now: i64, action: &Action) {
-        let (uncertain, healthy) = (Some(Presence::Uncertain), Healthy::at(now));
+        let uncertain = Some(Presence::Uncertain);
+        let healthy = Healthy { time_ms: now, is_certain: !self.is_disconnected(&action.node) };
         for is_promoted in [true, false] {
             let is_serving =
                 matches!(self.presence(action, is_promoted), Some(Presence::Serving { .. }));
@@ -330,6 +296,9 @@ impl Services {
         }
         self.set_role(now, action, true, promoted, healthy);
         self.set_role(now, action, false, started, healthy);
+        if has_failed {
+            self.follow_failed_connection(now, action, healthy);
+        }
         if has_failed && matches!(task, Task::Start | Task::Promote) {
             // A service that has never run is down from its first failed start.
             let service = (clone_strip(&action.resource).to_owned(), task == Task::Promote);
@@ -343,7 +312,10 @@ impl Services {
     /// an instance that has passed no monitor since its demotion.
     fn backdate_outages(&mut self, action: &Action, healthy: Healthy) {
         let presence = self.presence(action, false);
-        for outage in self.outages_of(&action.resource) {
+        let own = self.outages_of(&action.resource);
+        for outage in
+            own.into_iter().chain(self.outages_in_guest(&action.resource)).collect::<Vec<_>>()
+        {
             let Outage { began, from, .. } = &mut self.outages[outage];
             match presence {
                 Some(Presence::Unreachable) => *began = healthy.min(*began),
@@ -498,6 +470,19 @@ impl Services {
             Some(presence) => service.holders.insert(key, presence),
             None => service.holders.remove(&key),
         };
+        self.update_outage(now, id, node, (previous, presence), healthy);
+        self.follow_container(now, id, (previous, presence), healthy);
+    }
+
+    fn update_outage(
+        &mut self,
+        now: i64,
+        id: &ServiceId,
+        node: &str,
+        (previous, presence): (Option<Presence>, Option<Presence>),
+        healthy: Healthy,
+    ) {
+        let service = self.services.entry(id.clone()).or_default();
         let is_serving = matches!(presence, Some(Presence::Serving { .. }));
         if let (Some(Presence::Serving { since_ms }), false) = (previous, is_serving) {
             let mut healthy = healthy.max(Healthy::at(since_ms));

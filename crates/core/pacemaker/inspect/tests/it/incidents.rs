@@ -154,7 +154,12 @@ fn a_start_that_a_full_disk_may_have_hidden_leaves_the_state_unknown() {
             journals.add(
                 160,
                 "n2",
-                Event::Services { nodes: vec![node], fence_devices: vec![], bundles: None },
+                Event::Services {
+                    nodes: vec![node],
+                    fence_devices: vec![],
+                    bundles: None,
+                    containers: [].into(),
+                },
             );
         };
         assert_eq!(state(150_000, &lists), expected);
@@ -422,7 +427,16 @@ fn a_resource_is_a_replica_only_if_its_bundle_exists() {
     for (bundles, down) in [(vec!["db".to_owned()], 0), (vec![], 1)] {
         let mut journals = Journals::default();
         let bundles = Some(bundles);
-        journals.add(0, "n1", Event::Services { nodes: vec![], fence_devices: vec![], bundles });
+        journals.add(
+            0,
+            "n1",
+            Event::Services {
+                nodes: vec![],
+                fence_devices: vec![],
+                bundles,
+                containers: [].into(),
+            },
+        );
         journals.action_on("db-podman-0", 1, "n2", "start", ocf::OK);
         journals.action_on("db-podman-1", 1, "n1", "start", ocf::OK);
         journals.loses(105, "n1", "n2", true);

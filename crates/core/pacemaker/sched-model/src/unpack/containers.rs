@@ -42,6 +42,18 @@ impl Cluster {
         };
         if self.try_set_container(rsc, container) {
             self[container].flags.insert(RscFlags::HAS_FILLER);
+            self.inherit_migration(rsc, container);
+        }
+    }
+
+    /// [MIGRATE-10] Lets a guest's connection migrate with its virtual machine.
+    fn inherit_migration(&mut self, rsc: RscIdx, container: RscIdx) {
+        if self.verdict.is_planned
+            && self[rsc].is_remote_connection
+            && self[rsc].meta("allow-migrate").is_none()
+            && self[container].is(RscFlags::MIGRATABLE)
+        {
+            self[rsc].flags.insert(RscFlags::MIGRATABLE);
         }
     }
 

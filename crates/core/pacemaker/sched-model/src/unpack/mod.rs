@@ -11,6 +11,7 @@ mod lost_probes;
 mod migration;
 mod nodes;
 mod online;
+mod reconnects;
 mod resource_state;
 mod resources;
 mod status;
@@ -198,6 +199,7 @@ impl Cluster {
                 "instance_attributes",
             ),
             containers_to_stop: Vec::new(),
+            awaiting_reconnect: Vec::new(),
             param_checks: Vec::new(),
             digest_cache: DigestCache::default(),
             recheck_by: None,

@@ -186,6 +186,9 @@ impl Cluster {
         let mut connections = Vec::new();
         for xml in section.into_iter().flat_map(NodeRef::elements) {
             let is = |name, value| xml.attr(name).is_some_and(|v| v.eq_ignore_ascii_case(value));
+            if xml.is("template") {
+                continue;
+            }
             if is("type", "remote") && is("class", "ocf") && is("provider", "pacemaker") {
                 if let Some(id) = xml.attr("id") {
                     self.ensure_remote_node(id);

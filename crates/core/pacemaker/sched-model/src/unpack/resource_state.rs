@@ -351,7 +351,9 @@ impl Cluster {
         }
         let id = Arc::clone(&resource.id);
         let mut reason = format!("{id} is thought to be active there");
-        if self.is_guest(node) {
+        if self.await_reconnect(rsc, node) {
+            return;
+        } else if self.is_guest(node) {
             self[rsc].flags.insert(RscFlags::FAILED | RscFlags::STOP_IF_FAILED);
         } else if self.options.fencing_enabled {
             let connection = self[node].connection;

@@ -65,7 +65,12 @@ impl RemoteOrderer<'_> {
             if !is_blocked(self.cluster, rsc) && keeps_its_host(self.cluster, node) {
                 continue;
             }
-            if action.task == Task::Start {
+            // [MIGRATE-10] A stop that a guest's migration waits for cannot follow its connection's.
+            let container = self.cluster[remote].container;
+            let is_connected_guest = self.cluster.verdict.is_planned
+                && container.is_some_and(|it| self.cluster[it].is(RscFlags::MIGRATABLE))
+                && !is_known_to_be_down(self.cluster, remote);
+            if action.task == Task::Start && !is_connected_guest {
                 for other in self.cluster[rsc].actions.iter().rev().copied().collect::<Vec<_>>() {
                     let elsewhere = &self.cluster.actions[other];
                     if elsewhere.node != Some(node) && elsewhere.task == Task::Stop {
@@ -181,7 +186,9 @@ impl RemoteOrderer<'_> {
                 self.order_after_start(remote, action, OrderingFlags::empty());
             }
             Task::Stop | Task::Demote => {
-                if !failed {
+                if self.cluster.awaits_reconnect(node) {
+                    self.order_after_start(remote, action, OrderingFlags::empty());
+                } else if !failed {
                     self.order_before_stop(action, remote, OrderingFlags::empty());
                 }
             }

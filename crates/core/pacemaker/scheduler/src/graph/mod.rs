@@ -247,5 +247,6 @@ fn settings(cluster: &Cluster) -> GraphSettings {
         batch_limit: Some(option(&cluster::BATCH_LIMIT)),
         migration_limit: has_migration_limit.then_some(migration_limit),
         recheck_by: cluster.recheck_by.into_iter().chain(cluster.next_rule_change.get()).min(),
+        valid_until: cluster.next_rule_change.get().filter(|_| cluster.verdict.is_planned),
     }
 }

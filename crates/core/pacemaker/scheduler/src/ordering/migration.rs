@@ -2,7 +2,7 @@
 
 use pcmk_types::Task;
 use sansio::mutant;
-use sched_model::{ActionFlags, Cluster, OrderingFlags, RscIdx};
+use sched_model::{ActionFlags, ActionIdx, Cluster, OrderingFlags, RscIdx};
 
 use crate::common::graph_filter::{belongs_in_graph, has_loop};
 
@@ -49,6 +49,18 @@ pub(super) fn cancel_migration_to_restarting_guest(cluster: &mut Cluster) -> boo
                     && (cancel_migration(cluster, rsc) | start_after_connection(cluster, rsc))
             })
         })
+}
+
+/// [MIGRATE-10] Whether `stop` only cleans up the source of a virtual machine that has migrated, and
+/// `action` belongs to the connection to its guest.
+pub(super) fn has_guest_left(cluster: &Cluster, action: ActionIdx, stop: ActionIdx) -> bool {
+    let (action, stop) = (&cluster.actions[action], &cluster.actions[stop]);
+    stop.is(ActionFlags::MIGRATION_ABORT)
+        && cluster.verdict.is_planned
+        && stop
+            .rsc
+            .and_then(|it| cluster.guest_connection(it))
+            .is_some_and(|it| Some(it) == action.rsc)
 }
 
 /// Orders the start that replaces a migration after the target's connection, and returns whether that

@@ -9,6 +9,7 @@ use sched_model::{
 
 use super::demotion::is_already_satisfied;
 use super::flags::action_flags;
+use super::migration::has_guest_left;
 use super::{ChangedEnds, Orderer};
 use crate::common::resources::is_blocked;
 
@@ -448,7 +449,10 @@ impl Orderer<'_> {
         relation: OrderingFlags,
     ) {
         let is = |this: &Self, action: ActionIdx, flags| this.cluster.actions[action].is(flags);
-        if relation.contains(OrderingFlags::THEN_IMPLIES_FIRST) && !is(self, then, OPTIONAL) {
+        if relation.contains(OrderingFlags::THEN_IMPLIES_FIRST)
+            && !is(self, then, OPTIONAL)
+            && !has_guest_left(self.cluster, first, then)
+        {
             if may_require && !flags.contains(OPTIONAL) && is(self, first, OPTIONAL) {
                 self.clear_because(first, OPTIONAL, then);
             }

@@ -34,6 +34,18 @@ impl World {
         }
     }
 
+    /// Moves a running guest to another host, if `rsc` is its container on `source`.
+    pub fn migrate_container(&mut self, rsc: &str, source: Node, target: Node) {
+        let mut guests = self.guests_on(source).into_iter();
+        let Some(guest) = guests.find(|it| self.nodes[it].container.as_deref() == Some(rsc)) else {
+            return;
+        };
+        self.counters.count("guest: migrated");
+        self.node(source).active.remove(rsc);
+        self.node(target).active.insert(rsc.to_owned());
+        self.node(guest).host = Some(target);
+    }
+
     /// Propagates a node's power loss: its guests lose power too, and if it is a guest, its
     /// container stops.
     pub(super) fn end_guests(&mut self, node: Node) {

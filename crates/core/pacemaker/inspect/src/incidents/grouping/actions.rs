@@ -12,6 +12,8 @@ use crate::incidents::merge::{is_failure, is_probe};
 
 /// The default timeout of an action.
 const NOTIFICATION_MS: i64 = 20_000;
+/// The default timeout of a fencing.
+const FENCING_MS: i64 = 60_000;
 
 impl Grouper {
     /// Returns the incident of an action that has not failed, and assigns any outage that it begins.
@@ -25,6 +27,7 @@ impl Grouper {
         let resource = clone_strip(&action.resource);
         let draft = absent.or(owner.filter(|it| self.drafts[*it].is_open));
         let draft = draft.or_else(|| self.drafts.explain_stop(now, resource));
+        let draft = draft.or_else(|| self.incident_of_host(&action.node));
         let draft = draft.or_else(|| self.resume_transition(now));
         let draft = draft.unwrap_or_else(|| self.add(now, Cause::Unknown));
         self.assign_outages(draft);
@@ -51,6 +54,16 @@ impl Grouper {
         self.drafts[previous].outages.insert(outage, noticed_ms);
         self.drafts[draft].outages.insert(outage, i64::MIN);
         self.drafts[draft].began_ms = self.services.began_ms(outage);
+    }
+
+    /// A connection also fails if the DC replaces its host, or if a lost node fences its remote node.
+    fn explain_lost_connection(&self, now: i64, action: &Action) -> Option<usize> {
+        if self.services.is_taken_over(action) {
+            return self.drafts.explain_stop(now, &action.resource);
+        }
+        let (requested_ms, draft) = self.boots.get(&action.resource)?.targeted?;
+        (self.services.is_connection(&action.resource) && now - requested_ms <= FENCING_MS)
+            .then_some(draft)
     }
 
     pub(super) fn on_result(
@@ -109,6 +122,7 @@ impl Grouper {
             .or_else(|| self.drafts.find_since(now - REACTION_MS, has_aborted_it))
             .or(owner.filter(|owner| self.drafts[*owner].is_open))
             .or_else(|| self.drafts.find_open(is_same_failure))
+            .or_else(|| self.explain_lost_connection(now, action))
             .unwrap_or_else(|| self.add(now, failure.clone()));
         self.drafts[draft].add_failure(failure);
         self.assign_outages(draft);

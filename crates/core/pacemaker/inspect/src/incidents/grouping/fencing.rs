@@ -15,6 +15,7 @@ impl Grouper {
         let draft = (self.absent.get(node).copied())
             .or_else(|| self.drafts.find_open(|draft| draft.has_fault_on(node)))
             .or_else(|| self.owner_of(node))
+            .or_else(|| self.incident_of_host(node))
             .unwrap_or_else(|| {
                 self.add(now, Cause::Fencing { node: node.to_owned(), reason: reason.to_owned() })
             });

@@ -69,6 +69,8 @@ struct Grouper {
     controllers: BTreeSet<String>,
     /// The nodes whose controllers have started, and have not joined the process group yet.
     starting: BTreeSet<String>,
+    /// The remote nodes that are known to be up.
+    connected: BTreeSet<String>,
     /// Whether each running node has quorum.
     quorate: BTreeMap<String, bool>,
     partition_sizes: BTreeMap<String, usize>,
@@ -172,13 +174,19 @@ impl Grouper {
                 let count = joined.clone().count();
                 joined.for_each(|node| self.on_ring_join(entry, node, count));
             }
-            Event::NodeState { node, id: None, is_member: false } => self.on_remote_lost(now, node),
+            Event::NodeState { node, id: None, is_member: false } => {
+                self.connected.remove(node);
+                self.on_remote_lost(now, node);
+            }
             Event::NodeState { node, id: None, is_member: true } => {
                 match self.is_shutting_down(node) {
                     true => self.on_return(entry, node),
                     false => self.on_member_back(entry, node),
                 }
-                self.add_once(now, Cause::NodeJoined { node: node.clone() });
+                // A controller that starts also records the remote nodes that were up before it.
+                if self.connected.insert(node.clone()) {
+                    self.add_once(now, Cause::NodeJoined { node: node.clone() });
+                }
             }
             Event::ControllerJoined { node } | Event::Named { node } => {
                 self.on_controller_join(entry, node);
@@ -200,9 +208,12 @@ impl Grouper {
                 let description = description.clone();
                 self.add_once(now, Cause::StatusChanged { description });
             }
-            Event::Services { nodes, .. } => {
+            Event::Services { nodes, containers, .. } => {
+                self.services.add_guests(containers);
                 for node in nodes {
-                    self.services.on_snapshot(now, node);
+                    if !self.services.lacks_host(&node.node, nodes) {
+                        self.services.on_snapshot(now, node);
+                    }
                     if node.is_online && !self.services.is_lost(&node.node) {
                         self.controllers.insert(node.node.clone());
                     } else if self.is_shutting_down(&node.node) {
@@ -214,7 +225,10 @@ impl Grouper {
                 self.services.on_removed(now, deleted, uncloned);
             }
             Event::Decision(decision) => {
-                decision.fencing.iter().for_each(|(node, why)| _ = self.fencing_of(now, node, why));
+                // The fencing of a guest can follow from that of its host.
+                let mut targets = Vec::from_iter(&decision.fencing);
+                targets.sort_by_key(|(node, _)| self.services.is_connection(node));
+                targets.into_iter().for_each(|(node, why)| _ = self.fencing_of(now, node, why));
             }
             Event::DcBusy { is_recheck: true } => {
                 self.add(now, Cause::Recheck);

@@ -52,6 +52,22 @@ impl Grouper {
         daemon: &str,
         reason: &str,
     ) -> Option<usize> {
+        let draft = self.assign_daemon_failure(entry, node, daemon, reason)?;
+        let node = node.unwrap_or(&entry.node);
+        if daemon == CONTROLLER && !self.services.is_lost(&entry.node) {
+            self.services.on_controller_failed(entry.time_ms, node);
+            self.assign_outages(draft);
+        }
+        Some(draft)
+    }
+
+    fn assign_daemon_failure(
+        &mut self,
+        entry: &Entry,
+        node: Option<&str>,
+        daemon: &str,
+        reason: &str,
+    ) -> Option<usize> {
         let (now, is_own, node) = (entry.time_ms, node.is_none(), node.unwrap_or(&entry.node));
         // Daemons exit when their node has left the membership.
         if self.services.is_lost(node) || self.services.is_lost(&entry.node) {
@@ -162,6 +178,11 @@ impl Grouper {
         let healthy = Healthy { time_ms: self.drafts[draft].began_ms, is_certain };
         self.services.on_node_lost(now, node, healthy);
         self.assign_outages(draft);
+    }
+
+    /// The incident of an absent node that may have the connection to this remote node.
+    pub(super) fn incident_of_host(&self, node: &str) -> Option<usize> {
+        self.services.hosts_of(node).find_map(|host| self.absent.get(host).copied())
     }
 
     /// `node` is one of `joined` nodes that have entered the ring of the entry's node together.

@@ -46,6 +46,8 @@ pub(super) enum Trait {
     RacingAgents,
     /// Agents write a node attribute during each change of role, as database agents do.
     AgentsSetAttributes,
+    /// The only steps are a guest's live migration and an abort, which must interrupt nothing in it.
+    KeepsGuest,
     /// The incidents in the event journals are compared with the truth.
     Timeline,
     /// The forecast of each edit and crash is compared with the truth. As a forecast assumes,

@@ -14,6 +14,7 @@ use super::config::{
 use super::stack::KILLABLE;
 
 const REMOTE: Node = Node(101);
+const GUEST: Node = Node(111);
 const TRAITS: [Trait; 6] = [
     Trait::BootsInto(Software::Corosync),
     Trait::LateFenceAgent,
@@ -33,7 +34,8 @@ struct Move {
     other: Node,
 }
 
-/// The live migration of a virtual machine, sometimes with a service that is ordered after it.
+/// The live migration of a virtual machine, sometimes with a service that is ordered after it,
+/// and sometimes with a guest node in it.
 pub(super) fn migration(seed: u64) -> Case {
     let mut drawn = Move::new(Rng::new(seed).fork(4), "vm", Role::Started);
     let vm = Resource { meta: options([("allow-migrate", "true")]), ..Resource::primitive("vm") };
@@ -43,7 +45,34 @@ pub(super) fn migration(seed: u64) -> Case {
         let order = Order::new((Verb::Start, "vm"), (Verb::Start, "app"));
         config.constraints.push(Constraint::Order(order));
     }
-    drawn.case(seed, config, Trigger::DuringVerb(Verb::MigrateTo))
+    let mut rng = Rng::new(seed).fork(6);
+    if !rng.chance(300) {
+        return drawn.case(seed, config, Trigger::DuringVerb(Verb::MigrateTo));
+    }
+    add_guest(&mut config, rng.chance(200));
+    let action = *rng.pick(&[0, 0, 1, 2]).expect("the list is not empty");
+    let moment = if rng.chance(500) { Trigger::DuringAction } else { Trigger::AfterAction };
+    let mut case = drawn.case(seed, config, moment(action));
+    if rng.chance(300) {
+        case.site.traits.insert(Trait::KeepsGuest);
+        let at = case.steps.iter().position(|step| step.0 == moment(action));
+        case.steps.truncate(at.expect("the first fault is at that moment"));
+        case.steps.retain(|step| matches!(step.1, Action::Edit(_)));
+        case.steps.push(Step(moment(action), Action::SetAttribute));
+    }
+    case
+}
+
+/// Makes the virtual machine a guest node, which runs a service and a promoted instance.
+fn add_guest(config: &mut Config, reconnects: bool) {
+    let entry = NodeConfig::new(GUEST, NodeKind::Guest { container: "vm".into() });
+    config.resources[0].meta.extend(options([("remote-node", &*entry.name)]));
+    config.resources[0].meta.extend(reconnects.then(|| ("remote-allow-migrate", "false".into())));
+    config.nodes.insert(GUEST, entry);
+    config.resources.extend([Resource::primitive("web"), Resource::promotable("db")]);
+    let promoted = Location { role: Role::Promoted, ..Location::new("db-clone", GUEST, 100) };
+    let locations = [Location::new("web", GUEST, 100), promoted];
+    config.constraints.extend(locations.map(Constraint::Location));
 }
 
 /// The move of a database, or the switchover of a replicated one, with its address. One end may be

@@ -2,7 +2,7 @@
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-use super::case::{Case, Trigger};
+use super::case::{Case, Trait, Trigger};
 use super::config::{Fencing, Member, NodeKind, Options};
 use super::driver::Driver;
 use crate::TraceRetention;
@@ -52,7 +52,10 @@ const PASSES: &[Pass] = &[
         Some(())
     },
     |case, index| {
-        let chosen = *case.site.traits.iter().nth(index)?;
+        // Only Corosync records the loss of a node, so a timeline needs totem.
+        let has_timeline = case.site.has(Trait::Timeline);
+        let is_optional = |it: &&Trait| !(has_timeline && **it == Trait::Totem);
+        let chosen = *case.site.traits.iter().filter(is_optional).nth(index)?;
         case.site.traits.take(&chosen).map(drop)
     },
     |case, index| remove(&mut case.config.constraints, index),

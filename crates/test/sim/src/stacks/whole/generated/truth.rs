@@ -37,6 +37,8 @@ pub(super) struct Truth {
     pub has_lost_ticket: bool,
     /// Pacemaker has been down on all nodes since a resource first ran.
     pub has_lost_status: bool,
+    /// See [`Trait::KeepsGuest`](super::case::Trait::KeepsGuest).
+    pub keeps_guest: bool,
     /// A node without claims has run.
     pub has_upstream_peer: bool,
     /// A fault has hit a remote node or its host at some time.

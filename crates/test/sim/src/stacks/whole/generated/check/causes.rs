@@ -52,6 +52,13 @@ pub(super) fn needless_stop(truth: &Truth, member: Member<'_>, call: &Call) -> O
     truth.instances.get(&call.id).filter(|it| it.serves(call.verb.role()))?;
     let (episode, node) = (&truth.episode, &truth.nodes[&call.id.node]);
     let related = member.related();
+    let is_in_guest = is_remote(call.id.node) && related.len() == 1
+        // Only a connection that migrates keeps the guest's promotion scores.
+        && (call.verb == Verb::Stop || !member.config.members().any(|it| it.has_meta("remote-allow-migrate", "false")));
+    let migrates = member.config.members().any(|it| it.has_meta("allow-migrate", "true"));
+    if truth.keeps_guest && migrates && (is_in_guest || member.resource.is_container()) {
+        return Some("the guest was to migrate live".into());
+    }
     let is_affected = |it: &Member<'_>| {
         episode.affected.contains(it.id())
             || truth.doubled.contains(it.id())

@@ -62,6 +62,11 @@ impl Generator {
         generator.site();
         generator.resources();
         generator.constraints();
+        if Rng::new(seed).fork(7).chance(300) {
+            for container in generator.config.resources.iter_mut().filter(|it| it.is_container()) {
+                container.meta.insert("allow-migrate", "true".into());
+            }
+        }
         generator
     }
 

@@ -137,7 +137,6 @@ impl Generator {
     fn containers(&mut self) {
         for node in self.config.nodes.clone().values() {
             let NodeKind::Guest { container } = &node.kind else { continue };
-            // The world cannot move a running guest.
             let mut meta = options([("remote-node", &node.name), ("allow-migrate", "false")]);
             meta.extend(self.percent(50).then(|| ("remote-addr", node.name.clone())));
             meta.extend(self.values(tables::GUEST_META, 30));

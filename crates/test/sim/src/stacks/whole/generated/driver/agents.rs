@@ -263,6 +263,7 @@ impl Driver {
             return ocf::UNKNOWN_ERROR;
         };
         self.world.counters.count("agent: migrated");
+        self.world.migrate_container(&call.rsc, call.id.node, node);
         self.truth.instances.remove(&call.id);
         let arrived = Instance {
             role: Role::Started,

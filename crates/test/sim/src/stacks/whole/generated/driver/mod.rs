@@ -189,6 +189,7 @@ impl Driver {
     }
 
     fn set_up_site(&mut self) {
+        self.truth.keeps_guest = self.site.has(Trait::KeepsGuest);
         if self.site.has(Trait::SlowRespawn) {
             self.world.processes.respawn_ns = (500 * MILLI, 3_000 * MILLI);
         }

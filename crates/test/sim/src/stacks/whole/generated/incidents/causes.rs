@@ -5,7 +5,9 @@ use inspect::incidents::{Cause, Incident};
 use sansio::observe::Node;
 
 use super::history::{Fact, History};
+use crate::stacks::whole::generated::config::NodeKind;
 use crate::stacks::whole::generated::truth::Truth;
+use crate::stacks::whole::remotes::is_remote;
 
 /// The counter of the headlines that name a fault that a step has injected.
 pub(in super::super) const NAMED: &str = "headline: names the injected fault";
@@ -82,10 +84,13 @@ impl<'a> Episode<'a> {
     }
 
     /// A node that is fenced within a second of a split may have no record of that split, or of
-    /// its own request to fence the other side.
+    /// its own request to fence the other side. The reboot of a remote node fails its connection.
     fn is_unexplained_reboot(&self) -> bool {
-        matches!(&self.incident.cause, Cause::NodeRebooted { .. })
-            && self.facts.iter().any(|(_, fact)| matches!(fact, Fact::RecordsLost(_)))
+        let is_reboot = match &self.incident.cause {
+            Cause::ActionFailed { resource, .. } => self.was_absent(resource),
+            cause => matches!(cause, Cause::NodeRebooted { .. }),
+        };
+        is_reboot && self.facts.iter().any(|(_, fact)| matches!(fact, Fact::RecordsLost(_)))
     }
 
     fn is_return(&self) -> bool {
@@ -107,7 +112,15 @@ impl<'a> Episode<'a> {
             | (Cause::DaemonFailed { node, .. }, Fact::DaemonKilled(hit))
             | (Cause::Fencing { node, .. }, Fact::ManualFencing(hit))
             | (Cause::Shutdown { node }, Fact::Shutdown(hit)) => is(node, hit),
-            (Cause::ActionFailed { resource, .. }, Fact::ServiceFault(hit)) => resource == hit,
+            (Cause::ActionFailed { resource, .. }, Fact::ServiceFault(hit)) => {
+                resource == hit
+                    || self.remote_of(resource).is_some_and(|it| Some(it) == self.remote_of(hit))
+            }
+            // Only a failed monitor shows the fault of a remote node.
+            (
+                Cause::ActionFailed { resource, node, .. },
+                Fact::NodeFault(hit) | Fact::DaemonKilled(hit),
+            ) => self.remote_of(resource) == Some(*hit) || is_remote(*hit) && is(node, hit),
             (Cause::ConfigChanged { .. }, Fact::Edit) => true,
             _ => false,
         }
@@ -115,7 +128,9 @@ impl<'a> Episode<'a> {
 
     /// In a cluster of two nodes, cutting off one node cuts off the other too.
     fn is_other_of_pair(&self, fault: &Fact) -> bool {
-        self.truth.nodes.len() == 2 && matches!(fault, Fact::NodeFault(_)) && self.has(&Fact::Cut)
+        self.truth.config().cluster_nodes().count() == 2
+            && matches!(fault, Fact::NodeFault(_))
+            && self.has(&Fact::Cut)
     }
 
     fn is_true(&self, cause: &Cause) -> bool {
@@ -134,6 +149,7 @@ impl<'a> Episode<'a> {
                 has(Fact::AgentFailed(resource.clone(), self.node(node)))
                     || has(Fact::DaemonExited(self.node(node)))
                     || was_absent(node)
+                    || self.truth.node_named(resource).is_some() && was_absent(resource)
             }
             Cause::Fencing { node, .. } => {
                 has(Fact::ManualFencing(self.node(node))) || was_absent(node)
@@ -153,6 +169,17 @@ impl<'a> Episode<'a> {
             Cause::Recheck => false,
             Cause::Unknown => true,
         }
+    }
+
+    /// The remote or guest node whose connection or container a resource is.
+    fn remote_of(&self, resource: &str) -> Option<Node> {
+        let mut nodes = self.truth.config().nodes.iter();
+        let found = nodes.find(|(_, node)| match &node.kind {
+            NodeKind::Cluster => false,
+            NodeKind::Remote { .. } => node.name == resource,
+            NodeKind::Guest { container } => node.name == resource || container == resource,
+        });
+        found.map(|(id, _)| *id)
     }
 
     fn has(&self, fact: &Fact) -> bool {

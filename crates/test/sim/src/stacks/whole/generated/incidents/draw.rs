@@ -10,16 +10,15 @@ use crate::stacks::whole::generated::case::{
     Action, Case, Edit, Site, Software, Step, Target, Trait, Trigger, Which,
 };
 use crate::stacks::whole::generated::config::{
-    Colocation, Config, Constraint, NodeConfig, NodeKind, Order, Primitive, Resource, Role, Verb,
-    options,
+    Colocation, Config, Constraint, Location, NodeConfig, NodeKind, Order, Primitive, Resource,
+    Role, Verb, options,
 };
 use crate::stacks::whole::generated::stack::KILLABLE;
 
-const PRIMITIVES: [&str; 5] = ["db", "ip", "fs", "web", "proxy"];
-
 pub(in super::super) fn case(seed: u64, nodes: u32) -> Case {
     let mut rng = Rng::new(seed).fork(3);
-    let config = cluster(&mut rng, nodes.clamp(2, 5));
+    let mut config = cluster(&mut rng, nodes.clamp(2, 5));
+    add_remote_node(&mut Rng::new(seed).fork(4), &mut config);
     let mut steps = Vec::new();
     for _ in 0..rng.range(2, 3) {
         add_fault(&mut rng, &config, Trigger::Settled, &mut steps);
@@ -71,8 +70,25 @@ fn cluster(rng: &mut Rng, nodes: u32) -> Config {
     }
 }
 
+/// Gives some clusters a remote or guest node, which the group prefers.
+fn add_remote_node(rng: &mut Rng, config: &mut Config) {
+    let (node, kind) = match rng.below(8) {
+        0 => (Node(101), NodeKind::Remote { reconnect_s: 0 }),
+        1 => (Node(111), NodeKind::Guest { container: "box".into() }),
+        _ => return,
+    };
+    let entry = NodeConfig::new(node, kind);
+    if let NodeKind::Guest { container } = &entry.kind {
+        let meta = options([("remote-node", &entry.name), ("allow-migrate", "false")]);
+        config.resources.push(Resource { meta, ..Resource::primitive(container) });
+    }
+    config.nodes.insert(node, entry);
+    config.constraints.push(Constraint::Location(Location::new("shop", node, 1000)));
+}
+
 fn add_fault(rng: &mut Rng, config: &Config, trigger: Trigger, steps: &mut Vec<Step>) {
-    let which = Which::Id(pick(rng, &PRIMITIVES).to_owned());
+    let primitives: Vec<&str> = config.members().map(|it| it.id()).collect();
+    let which = Which::Id(pick(rng, &primitives).to_owned());
     let any = Target::Node(pick(rng, &config.cluster_nodes().collect::<Vec<_>>()));
     let holder = Target::Holder(which.clone());
     let target = pick(rng, &[Target::Dc, holder.clone(), any]);

@@ -11,12 +11,13 @@ use crate::stacks::whole::generated::config::{MILLI, Role};
 use crate::stacks::whole::generated::service::Health;
 use crate::stacks::whole::generated::tap::Process;
 use crate::stacks::whole::generated::truth::Truth;
+use crate::stacks::whole::{REMOTED, remotes::is_remote};
 
 #[derive(Default)]
 pub(in super::super) struct History {
     /// For each primitive and whether its promoted role is meant, when no instance worked.
     pub(super) outages: BTreeMap<(String, bool), Vec<Period>>,
-    /// When each node was off, frozen, cut off or without Corosync.
+    /// When each node was off, frozen, cut off or without Corosync or its remote executor.
     pub(super) absences: BTreeMap<Node, Vec<Period>>,
     pub(super) facts: Vec<(i64, Fact)>,
     /// When each primitive had a failed instance that no monitor had reported yet.
@@ -133,7 +134,7 @@ impl History {
         // If only two nodes run, cutting off one cuts off the other too.
         let running = truth.nodes.values().filter(|it| it.daemons.contains(COROSYNC)).count();
         for (id, node) in &truth.nodes {
-            let is_absent = !node.daemons.contains(COROSYNC)
+            let is_absent = !node.daemons.contains(if is_remote(*id) { REMOTED } else { COROSYNC })
                 || world.is_frozen(*id)
                 || truth.isolated.is_some_and(|it| it == *id || running <= 2);
             update(self.absences.entry(*id).or_default(), now, is_absent);

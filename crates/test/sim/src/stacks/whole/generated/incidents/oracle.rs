@@ -37,7 +37,7 @@ pub(in super::super) fn check(
     let reported = incidents::incidents(
         entries.collect(),
         oracle.now,
-        truth.nodes[&dc].ring.len() < truth.nodes.len(),
+        truth.nodes[&dc].ring.len() < truth.config().cluster_nodes().count(),
     );
     let report = |problem: String| {
         let lines = reported.iter().map(|it| format!("\n  {} {}", it.began_ms, it.headline("It")));
@@ -72,7 +72,9 @@ impl Oracle<'_> {
         if is_pending && self.is_all_present() {
             return Err("no fencing is pending".into());
         }
-        incident.services.iter().try_for_each(|service| {
+        // The history has no truth about connections.
+        let is_service = |it: &&Downtime| self.truth.node_named(&it.resource).is_none();
+        incident.services.iter().filter(is_service).try_for_each(|service| {
             self.check_service(service).map_err(|it| format!("{it}: {}", service.sentence()))
         })
     }

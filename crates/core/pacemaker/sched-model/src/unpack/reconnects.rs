@@ -1,0 +1,40 @@
+//! [SCHED-106] Guests that are still running, although their connection has stopped.
+
+use crate::cluster::Cluster;
+use crate::flags::RscFlags;
+use crate::ids::{NodeIdx, RscIdx};
+
+impl Cluster {
+    /// Presumes that a resource is still active on an offline guest, if that guest can simply be
+    /// connected again. Returns whether it can.
+    pub(super) fn await_reconnect(&mut self, rsc: RscIdx, guest: NodeIdx) -> bool {
+        let ends = self[guest].connection.zip(self.guest_container(guest));
+        let may_reconnect = ends.is_some_and(|(connection, container)| {
+            let (connection, container) = (&self[connection], &self[container]);
+            let is_healthy = |host: &NodeIdx| self[*host].online && !self[*host].unclean;
+            connection.running_on.is_empty()
+                && !connection.is(RscFlags::FAILED)
+                && !container.running_on.is_empty()
+                && container.running_on.iter().all(is_healthy)
+                && !container.is(RscFlags::FAILED)
+        });
+        let applies = may_reconnect && self.verdict.is_planned && !self.is_bundle_node(guest);
+        self.awaiting_reconnect.extend(applies.then_some((guest, rsc)));
+        applies
+    }
+
+    /// Whether a guest without a connection is presumed to be running its resources.
+    pub fn awaits_reconnect(&self, guest: NodeIdx) -> bool {
+        self.awaiting_reconnect.iter().any(|(node, _)| *node == guest)
+    }
+
+    /// Gives up the presumption, so that the guest is fenced.
+    pub fn give_up_reconnect(&mut self, guest: NodeIdx) {
+        let all = self.awaiting_reconnect.extract_if(.., |(node, _)| *node == guest);
+        for (_, rsc) in Vec::from_iter(all) {
+            self[rsc].flags.insert(RscFlags::FAILED | RscFlags::STOP_IF_FAILED);
+            let reason = format!("{} is thought to be active there", self[rsc].id);
+            self.fence_node_for(guest, rsc, &reason);
+        }
+    }
+}
