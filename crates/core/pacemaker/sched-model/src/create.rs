@@ -222,7 +222,9 @@ impl Cluster {
                 format!("{} on {} is unrunnable (node is offline)", current.key, self[node].name);
             self.reports.log_only_warning(RUNNABLE_FUNCTION, text);
             self.actions[action].flags.remove(ActionFlags::RUNNABLE);
-            if self[rsc].is(RscFlags::MANAGED) && stops && !self[node].unclean {
+            // [SCHED-108] A failed resource counts as managed until its node's history has been read.
+            let is_left_alone = self.verdict.is_planned && self[node].maintenance;
+            if self[rsc].is(RscFlags::MANAGED) && stops && !self[node].unclean && !is_left_alone {
                 self.fence_node(node, "stop is unrunnable", false);
             }
         } else if !on_dc && self[node].pending {

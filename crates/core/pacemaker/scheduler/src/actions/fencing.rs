@@ -30,6 +30,16 @@ impl AddOrderings for FencingScheduler<'_> {
     }
 }
 
+/// [SCHED-107] The stops that end a guest. After a failed migration, it may be on either node.
+fn container_stops(cluster: &Cluster, container: RscIdx) -> Vec<ActionIdx> {
+    if cluster.verdict.is_planned {
+        let all = cluster[container].actions.iter().copied();
+        all.filter(|idx| cluster.actions[*idx].task == Task::Stop).collect()
+    } else {
+        Vec::from_iter(cluster.latest_action(container, &Task::Stop, None))
+    }
+}
+
 impl FencingScheduler<'_> {
     fn schedule_all(&mut self) {
         let have_managed =
@@ -162,14 +172,14 @@ impl FencingScheduler<'_> {
     fn fence_guest(&mut self, node: NodeIdx) {
         let container = self.cluster.guest_container(node);
         let current = self.cluster.current_guest_container(node);
-        let stop = current.and_then(|rsc| self.cluster.latest_action(rsc, &Task::Stop, None));
+        let stops = current.map_or(Vec::new(), |rsc| container_stops(self.cluster, rsc));
         let restarts = container
             .is_some_and(|rsc| self.cluster.latest_action(rsc, &Task::Start, None).is_some());
         let op = if restarts { "reboot" } else { "off" };
         let fencing = self.cluster.fence_op(node, Some(op), false, Some("guest is unclean"), false);
         self.cluster.actions[fencing].flags.insert(ActionFlags::PSEUDO | ActionFlags::RUNNABLE);
         let implies = OrderingFlags::UNRUNNABLE_FIRST_BLOCKS | OrderingFlags::FIRST_IMPLIES_THEN;
-        if let Some(stop) = stop {
+        for stop in stops.iter().copied() {
             // If the container's stop is implied by the fencing of its host, wait for that instead.
             let host = self.cluster.actions[stop]
                 .node
@@ -179,7 +189,8 @@ impl FencingScheduler<'_> {
                 None => stop,
             };
             self.cluster.actions.order(first, fencing, implies);
-        } else if let Some(connection) = self.cluster[node].connection
+        }
+        if let Some(connection) = self.cluster[node].connection.filter(|_| stops.is_empty())
             && let Some(stop) = self.cluster.latest_action(connection, &Task::Stop, None)
         {
             self.cluster.actions.order(stop, fencing, OrderingFlags::ORDERED);

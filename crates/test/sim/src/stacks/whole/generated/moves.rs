@@ -1,6 +1,7 @@
 //! Draws the move of one resource, and overlapping faults that interrupt it. The steps of a random
 //! cluster rarely overlap that closely.
 
+use pcmk_types::ocf;
 use pcmk_types::score::INFINITY;
 use sansio::Rng;
 use sansio::observe::Node;
@@ -59,6 +60,10 @@ pub(super) fn migration(seed: u64) -> Case {
         case.steps.truncate(at.expect("the first fault is at that moment"));
         case.steps.retain(|step| matches!(step.1, Action::Edit(_)));
         case.steps.push(Step(moment(action), Action::SetAttribute));
+    } else if rng.chance(300) {
+        let verb = if rng.chance(500) { Verb::MigrateTo } else { Verb::MigrateFrom };
+        let failure = Action::FailNext(Which::Id("vm".into()), verb, Some(ocf::UNKNOWN_ERROR));
+        case.steps.insert(0, Step(Trigger::Settled, failure));
     }
     case
 }

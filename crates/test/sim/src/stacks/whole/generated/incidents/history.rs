@@ -7,7 +7,7 @@ use sansio::observe::Node;
 
 use crate::World;
 use crate::stacks::corosync::DAEMON as COROSYNC;
-use crate::stacks::whole::generated::config::{MILLI, Role};
+use crate::stacks::whole::generated::config::{MILLI, NodeKind, Role};
 use crate::stacks::whole::generated::service::Health;
 use crate::stacks::whole::generated::tap::Process;
 use crate::stacks::whole::generated::truth::Truth;
@@ -22,6 +22,8 @@ pub(in super::super) struct History {
     pub(super) facts: Vec<(i64, Fact)>,
     /// When each primitive had a failed instance that no monitor had reported yet.
     pub(super) unnoticed: BTreeMap<String, Vec<Period>>,
+    /// The container of the guest node that each primitive has run on.
+    containers: BTreeMap<String, String>,
     /// The failures in `Truth` that `facts` has.
     failures_seen: usize,
 }
@@ -98,11 +100,12 @@ impl History {
         earlier.find(|(_, fact)| *fact == Fact::Settled).map_or(0, |(at, _)| *at)
     }
 
-    /// Whether an instance had failed at this time, and no monitor's report of that exists. No record
+    /// Whether an instance or its guest had failed at this time, and no monitor's report of that exists. No record
     /// can show such a failure.
     pub(super) fn has_unnoticed_failure(&self, resource: &str, at: i64) -> bool {
         let mut periods = self.unnoticed.get(resource).into_iter().flatten();
-        periods.any(|period| {
+        let container = self.containers.get(resource);
+        container.is_some_and(|it| self.has_unnoticed_failure(it, at)) || periods.any(|period| {
             let is_reported = self.facts.iter().any(|(time, fact)| {
                 *time == period.to && matches!(fact, Fact::AgentFailed(id, node) if id == resource && !self.is_record_lost(*node, *time))
             });
@@ -123,6 +126,11 @@ impl History {
             for role in [Role::Started, Role::Promoted] {
                 let periods = self.outages.entry((member.id().into(), role == Role::Promoted));
                 update(periods.or_default(), now, !instances().any(|it| it.serves(role)));
+            }
+            for (node, _) in truth.instances_of(member.id()) {
+                if let NodeKind::Guest { container } = &truth.config().nodes[&node].kind {
+                    self.containers.insert(member.id().into(), container.clone());
+                }
             }
             let is_unnoticed = instances().any(|it| {
                 matches!(it.health, Health::Failed(_))
