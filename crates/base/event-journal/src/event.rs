@@ -90,7 +90,7 @@ pub enum Event {
     },
     /// The recording node has become the DC.
     DcElected,
-    /// The DC is no longer idle. `is_recheck` is set if only a timer has woken it.
+    /// The DC is no longer idle. `is_recheck` is set if a timer has woken it, or aborted its transition.
     DcBusy {
         is_recheck: bool,
     },

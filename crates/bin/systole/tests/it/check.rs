@@ -199,6 +199,14 @@ fn unmanaged_resources_are_an_obstacle_but_a_fenced_node_in_maintenance_is_not()
 }
 
 #[test]
+fn maintenance_mode_from_a_rule_names_that_rule() {
+    let scratch = Scratch::new("check-window");
+    let edit = r#"s|<crm_config>|&<cluster_property_set id="w"><rule id="window" score="1"><date_expression id="d" operation="gt" start="2001-01-01"/></rule><nvpair id="w1" name="maintenance-mode" value="true"/></cluster_property_set>|"#;
+    let (_, text) = run(&scratch, edit, "systole check -x cib.xml");
+    assert!(text.contains("It lasts while rule window applies"), "{text}");
+}
+
+#[test]
 fn a_file_without_a_status_is_treated_as_a_started_cluster() {
     let scratch = Scratch::new("no-status");
     let strip = "/<status/,/<.status/d";

@@ -249,6 +249,7 @@ impl Controller {
             Timer::RuleChange if self.transition.is_complete() => {}
             Timer::RuleChange => {
                 Options::query(rt, &mut self.cib);
+                rt.journal(&event_journal::Event::DcBusy { is_recheck: true });
                 self.abort(Abort::restart("A date rule has changed its result"));
             }
             Timer::QuorumSettled => self.abort(Abort::restart("Quorum gained")),

@@ -83,7 +83,7 @@ impl Fsm {
         match (&previous, &self.state) {
             (State::Election, State::Integration) => rt.journal(&Event::DcElected),
             (_, State::Idle) => rt.journal(&Event::DcIdle),
-            (State::Idle, _) => rt.journal(&Event::DcBusy { is_recheck: cause == RECHECK }),
+            (State::Idle, _) => rt.journal(&Event::DcBusy { is_recheck: cause.ends_with(RECHECK) }),
             _ => {}
         }
         true

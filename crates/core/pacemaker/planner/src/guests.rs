@@ -19,6 +19,12 @@ pub fn containers(cib: NodeRef<'_>) -> BTreeMap<String, String> {
     replicas.chain(machines).map(|(guest, container)| (guest.to_owned(), container)).collect()
 }
 
+/// The guest nodes that virtual machines define.
+pub(crate) fn guest_names(cib: NodeRef<'_>) -> impl Iterator<Item = &str> {
+    let resources = cib.child("configuration").and_then(|all| all.child("resources"));
+    resources.into_iter().flat_map(NodeRef::descendants).filter_map(guest_name)
+}
+
 pub(crate) fn guest_name(primitive: NodeRef<'_>) -> Option<&str> {
     setting(primitive, "remote-node")
 }

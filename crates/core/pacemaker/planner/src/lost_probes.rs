@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use cib_status::{Held, History, Hold, Selection, nodes};
 use ha_xml::NodeRef;
 
+use crate::guests::guest_names;
 use crate::members::ids;
 use crate::notable::Notable;
 use crate::status::{connections, is_running};
@@ -23,7 +24,7 @@ pub(crate) fn holds(cib: NodeRef<'_>, notable: &Notable) -> Vec<Hold> {
         let lost = notable.on(state).filter(|history| history.is_lost_probe());
         let resources = ids(lost.filter(|history| running.contains(history.id())));
         let node = state.id();
-        if resources.is_empty() || !connections(cib).any(|id| id == node) {
+        if resources.is_empty() || !connections(cib).chain(guest_names(cib)).any(|id| id == node) {
             continue;
         }
         holds.extend([Held::Start, Held::Promotion].map(|held| Hold {

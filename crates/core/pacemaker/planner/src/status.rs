@@ -10,7 +10,12 @@ pub(crate) fn connections(cib: NodeRef<'_>) -> impl Iterator<Item = &str> {
     let resources = cib.child("configuration").and_then(|all| all.child("resources"));
     // A primitive names its agent with the same attributes as a history.
     let all = resources.into_iter().flat_map(NodeRef::descendants).map(History);
-    all.filter(|primitive| primitive.is_connection()).map(History::id)
+    let is_connection = move |primitive: &History<'_>| {
+        let template = primitive.0.attr("template");
+        let template = template.and_then(|id| resources?.child_with_id("template", id));
+        primitive.0.is("primitive") && template.map_or(*primitive, History).is_connection()
+    };
+    all.filter(is_connection).map(History::id)
 }
 
 /// Whether a cluster node is a member whose controller has joined the DC.

@@ -155,7 +155,7 @@ pub(crate) fn no_quorum() -> Cause {
 }
 
 /// The ID of the rule that has turned maintenance mode on, if only one option set can do so.
-fn maintenance_rule(cluster: &Cluster) -> Option<&str> {
+pub fn maintenance_rule(cluster: &Cluster) -> Option<&str> {
     let options = cluster.document.root().child("configuration")?.child("crm_config")?;
     let enables = |pair: ha_xml::NodeRef<'_>| {
         pair.attr("name") == Some("maintenance-mode") && is_true(pair.attr("value"))

@@ -21,12 +21,13 @@ pub(crate) fn check(
     evidence.corosync().iter().for_each(|conf| check_listed(conf, plan, report));
     if plan.options.maintenance {
         let message = "The cluster is in maintenance mode, and recovers nothing.".into();
-        report.warn(
-            "maintenance",
-            CLUSTER,
-            message,
-            "Run `crm_attribute --name maintenance-mode --delete`.",
-        );
+        let remedy = match scheduler::maintenance_rule(plan) {
+            Some(rule) => {
+                format!("It lasts while rule {rule} applies. Change that rule to end it earlier.")
+            }
+            None => "Run `crm_attribute --name maintenance-mode --delete`.".to_owned(),
+        };
+        report.warn("maintenance", CLUSTER, message, &remedy);
     } else if plan.quorate && !plan.nodes.is_empty() {
         check_resources(plan, pinned, report);
     }

@@ -34,7 +34,9 @@ impl AddOrderings for FencingScheduler<'_> {
 fn container_stops(cluster: &Cluster, container: RscIdx) -> Vec<ActionIdx> {
     if cluster.verdict.is_planned {
         let all = cluster[container].actions.iter().copied();
-        all.filter(|idx| cluster.actions[*idx].task == Task::Stop).collect()
+        let stops = all.filter(|idx| cluster.actions[*idx].task == Task::Stop);
+        // The guest has left the source of a migration that has succeeded.
+        stops.filter(|idx| !cluster.actions[*idx].is(ActionFlags::MIGRATION_ABORT)).collect()
     } else {
         Vec::from_iter(cluster.latest_action(container, &Task::Stop, None))
     }

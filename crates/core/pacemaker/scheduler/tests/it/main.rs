@@ -12,6 +12,7 @@ mod deletions;
 mod detail_log;
 mod explain;
 mod group_colocations;
+mod guests;
 mod hostile;
 mod implied_orders;
 mod migrations;

@@ -83,3 +83,9 @@ fn an_idle_member_is_not_fenced_for_its_pending_timeout_by_a_watchdog() {
         assert_eq!(small.actions().contains(&fencing), is_fenced, "{agent} {idle}");
     }
 }
+
+#[test]
+fn a_template_of_a_connection_is_no_node() {
+    let template = "<template id='t' class='ocf' provider='pacemaker' type='remote'/>";
+    assert!(TestCluster::of(1).resource(template).plan().cluster().node_named("t").is_none());
+}

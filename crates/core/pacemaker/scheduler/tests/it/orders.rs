@@ -27,7 +27,7 @@ fn inputs<'a>(graph: &'a Graph, synapse: &'a Synapse) -> impl Iterator<Item = &'
     })
 }
 
-fn waits_for(graph: &Graph, then: &Synapse, first: &Synapse) -> bool {
+pub(crate) fn waits_for(graph: &Graph, then: &Synapse, first: &Synapse) -> bool {
     let (mut seen, mut open) = (std::collections::BTreeSet::new(), vec![then]);
     while let Some(synapse) = open.pop() {
         open.extend(inputs(graph, synapse).filter(|input| seen.insert(input.id)));

@@ -2,24 +2,29 @@
 
 use sansio::observe::Event;
 
-use super::Pair;
 use super::fixture::{REMOTE, RemoteLab};
+use super::{Pair, Stack};
 
 /// The guest is the lab's node n3, and its agent uses the power switch. The switch journals each
 /// stop of the guest as a fencing.
-pub(super) fn guest(pair: Pair) {
+fn with_guest(pair: Pair, meta_attributes: &str) -> RemoteLab {
     let mut spec = pair.spec();
     // The fencing device does not cover the guest.
     spec.cib.nodes = 2;
     spec.cib.properties.push(("stonith-action".into(), "off".into()));
     let lab = RemoteLab::start(spec);
     lab.order(&["kill", "3"]);
-    add_vm(&lab, "<nvpair id='vm-node' name='remote-node' value='n3'/>");
+    add_vm(&lab, &format!("<nvpair id='vm-node' name='remote-node' value='n3'/>{meta_attributes}"));
     lab.add_service();
     for node in ["n1", "n2"] {
         lab.ok(1, &format!("crm_resource --ban --resource service --node {node}"));
     }
     assert_eq!(lab.ok(REMOTE, "crm_node --name"), "n3");
+    lab
+}
+
+pub(super) fn guest(pair: Pair) {
+    let lab = with_guest(pair, "");
 
     // The cluster recovers a failed guest by restarting its resource.
     lab.order(&["kill-daemon", "3", "pacemaker-remoted"]);
@@ -33,6 +38,27 @@ pub(super) fn guest(pair: Pair) {
     lab.wait_until_on(2, "vm", "n2");
     lab.wait(REMOTE, "test -e /run/resource-agents/Dummy-service.state");
     assert_eq!(lab.history()[3..], ["fence n1", "start n3"]);
+}
+
+/// [MIGRATE-10, SCHED-106]
+#[test]
+fn a_guest_outlasts_its_migration_and_the_controller_of_its_host() {
+    let pair = Pair { cluster: Stack::Ours, remoted: Stack::Ours };
+    let lab = with_guest(pair, "<nvpair id='vm-live' name='allow-migrate' value='true'/>");
+    let assert_untouched = || {
+        lab.wait_until_on(1, "n3", "n2");
+        lab.wait_until_on(1, "service", "n3");
+        lab.settle(1);
+        assert_eq!(lab.history(), ["start n3"]);
+        assert_eq!(lab.ok(1, "crm_attribute -N n3 -l reboot -n score --query --quiet"), "5");
+    };
+    lab.ok(1, "crm_attribute -N n3 -l reboot -n score --update 5");
+    lab.ok(1, "crm_resource --ban --resource vm --node n1");
+    assert_untouched();
+    lab.order(&["kill-daemon", "2", "pacemaker-controld"]);
+    let reconnect = "lrm_rsc_op[@id='n3_last_0' and @operation='start' and @rc-code='0']";
+    lab.wait_for_xpath(1, &format!("//node_state[@uname='n2']//{reconnect}"));
+    assert_untouched();
 }
 
 /// Creates the resource `vm`, which prefers n1 and controls the power of n3.

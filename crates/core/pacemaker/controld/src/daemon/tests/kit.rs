@@ -445,6 +445,7 @@ impl Kit {
             }
             Output::Exit { code } => self.exit = Some(code),
             Output::Log { text, .. } => self.sent.push(("log".into(), text)),
+            Output::Journal(event) => self.sent.push(("journal".into(), event)),
             Output::Persist { name, .. } => self.sent.push(("disk".into(), name)),
             _ => {}
         }

@@ -72,6 +72,22 @@ fn a_migration_is_announced_only_to_a_target_that_keeps_claims() {
     }
 }
 
+/// [CTRL-86]
+#[test]
+fn no_action_begins_after_a_date_rule_has_changed_its_result() {
+    for (seconds, starts) in [(4, 1), (6, 0)] {
+        let mut kit = Kit::idle_dc();
+        let limit = format!("valid-until='{}' transition_id", kit.core.rt.epoch_s() + 5);
+        let graph = plan(50, &(first("stop", "") + &start(2, 3, "1")));
+        kit.plan(&graph.replace("transition_id", &limit));
+        kit.sent.clear();
+        kit.advance(seconds);
+        report(&mut kit, 1, "stop_0", ExecStatus::Done, ocf::OK);
+        assert_eq!(kit.count("peer", &START), starts);
+        assert_eq!(kit.count("pengine", &[]), 1 - starts);
+    }
+}
+
 /// [CTRL-70]
 #[test]
 fn an_abort_does_not_skip_the_rest_of_a_migration() {

@@ -357,6 +357,7 @@ fn failures_expire_although_polling_is_off() {
     assert_eq!(kit.count("pengine", &[]), 0);
     kit.advance(2);
     assert_eq!(kit.count("pengine", &[]), 1);
+    assert_eq!(kit.count("journal", &["\"is_recheck\":true"]), 1);
 }
 
 #[test]

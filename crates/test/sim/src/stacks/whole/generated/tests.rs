@@ -444,6 +444,7 @@ const RARE_SITUATIONS: &[(u64, &str)] = &[
     (285_127, "[SCHED-52] a move is aborted, and the resource returns before its dependent starts"),
     (285_235, "[CLAIM-10] the post-stop of a fencing precedes that of a restart"),
     (307_319, "[SCHED-108] a node in maintenance shuts down with a failed resource"),
+    (328_573, "[REM-29] a guest is lost during its probes"),
     (287_561, "[CLAIM-18] a resource is deleted between a refresh and its probe"),
     (209_875, "[SCHED-56] a node is fenced while a cloned group starts"),
     (50_767_073_226, "the only other member runs no Pacemaker, so a fencing fails"),

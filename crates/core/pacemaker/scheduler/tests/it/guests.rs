@@ -1,0 +1,78 @@
+//! Guest nodes whose virtual machine migrates, or whose connection has stopped.
+
+use crate::cluster::{TestCluster, entry};
+use crate::orders::{is_sequence, waits_for};
+use crate::planned::{PLANNED, connection, location, without_probes};
+use crate::roles::ban;
+
+const ENDS: &str = "migrate_source='one' migrate_target='two' interval=";
+
+/// The guest runs `app`, and the last action of its connection on node one is `task`.
+fn guest(task: &str, planner: &str) -> TestCluster {
+    without_probes(2)
+        .primitive("vm", &[("remote-node", "guest"), ("allow-migrate", "true")], "")
+        .primitive("app", &[], "")
+        .constraint(&location("app", "guest", "100"))
+        .history(0, connection("guest", task, 0))
+        .status(&format!(
+            "<node_state id='guest' uname='guest' remote_node='true' in_ccm='true'><lrm id='guest'>\
+             <lrm_resources>{}</lrm_resources></lrm></node_state>{planner}",
+            entry("app", "start", 0)
+        ))
+}
+
+/// `vm` has left node one, and `migrate_from` has returned `rc` on node two.
+fn migrated(rc: i32, planner: &str) -> TestCluster {
+    guest("start", planner)
+        .constraint(&ban("vm", "one"))
+        .history(0, entry("vm", "migrate_to", 0).replace("interval=", ENDS))
+        .history(1, entry("vm", "migrate_from", rc).replace("interval=", ENDS))
+}
+
+fn has(small: &TestCluster, prefix: &str) -> bool {
+    small.actions().iter().any(|action| action.starts_with(prefix))
+}
+
+/// [MIGRATE-10]
+#[test]
+fn the_connection_migrates_with_the_machine() {
+    for (planner, migrates) in [("", false), (PLANNED, true)] {
+        let before = guest("start", planner).ran(0, "vm", "start", 0).constraint(&ban("vm", "one"));
+        for small in [before, migrated(0, planner)] {
+            assert_eq!(has(&small, "guest_migrate_to_0"), migrates, "{:?}", small.actions());
+            assert!(!has(&small, "app_stop_0"), "{:?}", small.actions());
+        }
+    }
+}
+
+/// [SCHED-106]
+#[test]
+fn a_guest_without_a_connection_is_fenced_only_if_its_machine_must_stop() {
+    let small = |planner| {
+        let small = guest("stop", planner).fencing().option("enable-startup-probes", "false");
+        small.resource("<primitive id='power' class='stonith' type='x'/>").ran(0, "vm", "start", 0)
+    };
+    assert!(has(&small(""), "vm_stop_0"));
+    let staying = small(PLANNED).constraint(&location("vm", "one", "100"));
+    assert!(has(&staying, "guest_start_0 one"));
+    assert!(!has(&staying, "vm_stop_0") && !has(&staying, "app_stop_0"));
+    let banned = small(PLANNED).constraint(&(ban("vm", "one") + &ban("vm", "two")));
+    assert!(is_sequence(&banned, &["vm_stop_0", "stonith-guest-off", "app_start_0"]));
+    let moved = small(PLANNED).constraint(&ban("app", "guest"));
+    assert!(is_sequence(&moved, &["guest_start_0", "app_stop_0", "app_start_0"]));
+}
+
+/// [SCHED-107]
+#[test]
+fn a_guest_counts_as_fenced_after_both_stops_of_a_failed_migration() {
+    for (planner, expected) in [("", 1), (PLANNED, 2)] {
+        let plan = migrated(1, planner).plan();
+        let synapses = &plan.graph().synapses;
+        let with_key = |key: &'static str| {
+            synapses.iter().filter(move |it| it.actions[0].header.key.starts_with(key))
+        };
+        let fencing = with_key("stonith-guest").next().expect("the guest is fenced");
+        let awaited = with_key("vm_stop_0").filter(|it| waits_for(plan.graph(), fencing, it));
+        assert_eq!(awaited.count(), expected, "{planner}");
+    }
+}
