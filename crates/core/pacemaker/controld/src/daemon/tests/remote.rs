@@ -550,6 +550,26 @@ fn a_guest_is_fenced_by_its_pseudo_action() {
     assert_eq!((kit.count("cib_shm", &[HISTORY]), kit.count("log", &["not expected"])), (1, 0));
 }
 
+/// [PLAN-2]
+#[test]
+fn a_ban_does_not_count_after_a_start_without_a_result() {
+    for (task, bans) in [("stop", 1), ("start", 0)] {
+        let mut kit = dc_with_far();
+        kit.configuration = "<resources><primitive id='far' class='ocf' provider='pacemaker' \
+            type='remote'/><primitive id='web' class='lsb' type='web'/></resources><constraints>\
+            <rsc_location id='l' rsc='web' node='far' score='-INFINITY'/></constraints>";
+        let action = format!(
+            "<rsc_op id='1' operation='{task}' operation_key='web_{task}_0' on_node='far' \
+             on_node_uuid='far' router_node='n3'><primitive id='web'/><attributes/></rsc_op>"
+        );
+        kit.plan(&plan(50, &synapse(&action)));
+        kit.sent.clear();
+        announce(&mut kit, false);
+        assert_eq!(kit.count("pengine", &[]), 1, "{task}");
+        assert_eq!(kit.count("pengine", &["<banned", "resources=\"far web\""]), bans, "{task}");
+    }
+}
+
 #[test]
 fn the_dc_fails_the_actions_of_a_node_that_goes_down() {
     let mut kit = dc_with_far();

@@ -72,6 +72,21 @@ fn a_migration_is_announced_only_to_a_target_that_keeps_claims() {
     }
 }
 
+/// [CLAIM-14]
+#[test]
+fn the_announcement_of_a_migration_has_the_targets_last_call() {
+    let arrival = action(2, "migrate_from", "id=\"web1\"", 3, "1");
+    let arrival = arrival.replace("<attributes", "<attributes CRM_meta_migrate_source='n2'");
+    let mut kit = Kit::idle_dc();
+    kit.states = "<node_state id='3' uname='n3'><lrm><lrm_resources><lrm_resource id='web1'>\
+                  <lrm_rsc_op id='web1_last_0' operation='stop' interval='0' call-id='12' \
+                  rc-code='0' op-status='0'/></lrm_resource></lrm_resources></lrm></node_state>"
+        .into();
+    kit.core.nodes.roster_mut().set_reconciles(3, true);
+    kit.plan(&plan(50, &(first("migrate_to", "") + &arrival)));
+    assert_eq!(kit.count("peer", &["expect_arrival", "arrival-expected-after=\"12\""]), 1);
+}
+
 /// [CTRL-86]
 #[test]
 fn no_action_begins_after_a_date_rule_has_changed_its_result() {

@@ -174,20 +174,8 @@ impl Grouper {
                 let count = joined.clone().count();
                 joined.for_each(|node| self.on_ring_join(entry, node, count));
             }
-            Event::NodeState { node, id: None, is_member: false } => {
-                self.connected.remove(node);
-                self.on_remote_lost(now, node);
-            }
-            Event::NodeState { node, id: None, is_member: true } => {
-                match self.is_shutting_down(node) {
-                    true => self.on_return(entry, node),
-                    false => self.on_member_back(entry, node),
-                }
-                // A controller that starts also records the remote nodes that were up before it.
-                if self.connected.insert(node.clone()) {
-                    self.add_once(now, Cause::NodeJoined { node: node.clone() });
-                }
-            }
+            Event::NodeState { node, id: None, is_member: false } => self.on_remote_lost(now, node),
+            Event::NodeState { node, id: None, is_member: true } => self.on_remote_up(entry, node),
             Event::ControllerJoined { node } | Event::Named { node } => {
                 self.on_controller_join(entry, node);
             }

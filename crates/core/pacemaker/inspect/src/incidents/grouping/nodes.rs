@@ -163,7 +163,19 @@ impl Grouper {
         index
     }
 
+    pub(super) fn on_remote_up(&mut self, entry: &Entry, node: &str) {
+        match self.is_shutting_down(node) {
+            true => self.on_return(entry, node),
+            false => self.on_member_back(entry, node),
+        }
+        // A controller that starts also records the remote nodes that were up before it.
+        if self.connected.insert(node.to_owned()) {
+            self.add_once(entry.time_ms, Cause::NodeJoined { node: node.to_owned() });
+        }
+    }
+
     pub(super) fn on_remote_lost(&mut self, now: i64, node: &str) {
+        self.connected.remove(node);
         if self.services.is_lost(node) || !self.services.is_used(node) {
             return;
         }

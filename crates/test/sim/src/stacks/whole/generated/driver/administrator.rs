@@ -10,7 +10,7 @@ use sansio::observe::Node;
 use super::Driver;
 use crate::stacks::whole::generated::check::Status;
 use crate::stacks::whole::generated::client;
-use crate::stacks::whole::generated::config::{Role, Verb};
+use crate::stacks::whole::generated::config::{Member, Role, Verb};
 use crate::stacks::whole::generated::incidents::Fact;
 use crate::stacks::whole::generated::truth::{Failure, Truth};
 use crate::stacks::whole::remotes::is_remote;
@@ -117,7 +117,7 @@ impl Driver {
         };
         self.call_attrd(console, attrd::Request::ClearFailures(failures));
         let ever = self.truth.versions.iter().flat_map(|config| config.members());
-        let removed = ever.map(|it| it.id()).filter(|id| config.member(id).is_none());
+        let removed = ever.map(Member::id).filter(|id| config.member(id).is_none());
         let removed = removed.collect::<Vec<_>>().join(" ");
         let mut route = format!("on_node='{name}' removed_resources='{removed}'");
         route.extend((name != router).then(|| format!(" router_node='{router}'")));

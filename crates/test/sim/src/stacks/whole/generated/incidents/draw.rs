@@ -10,8 +10,8 @@ use crate::stacks::whole::generated::case::{
     Action, Case, Edit, Site, Software, Step, Target, Trait, Trigger, Which,
 };
 use crate::stacks::whole::generated::config::{
-    Colocation, Config, Constraint, Location, NodeConfig, NodeKind, Order, Primitive, Resource,
-    Role, Verb, options,
+    Colocation, Config, Constraint, Location, Member, NodeConfig, NodeKind, Order, Primitive,
+    Resource, Role, Verb, options,
 };
 use crate::stacks::whole::generated::stack::KILLABLE;
 
@@ -87,7 +87,7 @@ fn add_remote_node(rng: &mut Rng, config: &mut Config) {
 }
 
 fn add_fault(rng: &mut Rng, config: &Config, trigger: Trigger, steps: &mut Vec<Step>) {
-    let primitives: Vec<&str> = config.members().map(|it| it.id()).collect();
+    let primitives: Vec<&str> = config.members().map(Member::id).collect();
     let which = Which::Id(pick(rng, &primitives).to_owned());
     let any = Target::Node(pick(rng, &config.cluster_nodes().collect::<Vec<_>>()));
     let holder = Target::Holder(which.clone());
