@@ -2,13 +2,16 @@
 
 use std::collections::BTreeSet;
 
-use cib_status::{Held, History, Hold, NodeState, Selection, Verdict, cluster_nodes, histories};
+use cib_status::{
+    Held, History, Hold, NodeState, Selection, Verdict, cluster_nodes, histories, nodes,
+};
 use ha_xml::NodeRef;
 use pcmk_types::key::clone_strip;
 use sansio::mutant;
 
+use crate::guests::containers;
 use crate::reach::Constraints;
-use crate::status::{is_failed_probe, may_be_promoted, runs_on_a_member};
+use crate::status::{is_failed_probe, may_be_active, may_be_promoted, runs_on_a_member};
 
 /// The holds and the idle nodes that result from such members.
 pub(crate) fn verdict(cib: NodeRef<'_>, constraints: &Constraints<'_>) -> Verdict {
@@ -32,10 +35,24 @@ pub(crate) fn verdict(cib: NodeRef<'_>, constraints: &Constraints<'_>) -> Verdic
             if !doubtful.is_empty() {
                 verdict.holds.push(hold(Held::Start, Selection::Only(doubtful)));
             }
+            verdict.holds.extend(guest_holds(cib, name, &kept_off));
             verdict.holds.push(hold(Held::Promotion, Selection::AllExcept(kept_off)));
         }
     }
     verdict
+}
+
+/// A guest whose container seems stopped would count as fenced without any action.
+fn guest_holds(cib: NodeRef<'_>, member: &str, kept_off: &BTreeSet<String>) -> Vec<Hold> {
+    let mut guests = containers(cib);
+    guests.retain(|guest, container| {
+        let state = nodes(cib).find(|node| node.id() == guest);
+        state.is_some_and(|node| node.histories().any(may_be_active))
+            && !kept_off.contains(container)
+            && !histories(cib).any(|it| it.id() == container && may_be_active(it))
+    });
+    let hold = Hold::for_unknown_member(Held::Fencing, Selection::Only(BTreeSet::new()), member);
+    guests.into_keys().map(|node| Hold { node, ..hold.clone() }).collect()
 }
 
 /// A member for whose probes the scheduler waits before it starts any resource.

@@ -36,7 +36,9 @@ impl LocalResources {
         let pending = non_recurring.map(|active| active.op.op_key()).collect();
         let active = self.history.iter().filter(|(_, record)| record.is_active());
         let active: Vec<String> = active.map(|(rsc, _)| rsc.clone()).collect();
-        let has_claims = !active.is_empty() || self.claims.iter().next().is_some();
+        // A service that is still migrating can arrive after Pacemaker has exited.
+        let mut claims = self.claims.iter().chain(self.claims.arrivals());
+        let has_claims = !active.is_empty() || claims.next().is_some();
         ShutdownStatus { pending, active, has_claims }
     }
 }

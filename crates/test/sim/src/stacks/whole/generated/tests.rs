@@ -554,6 +554,13 @@ fn forecasts_hold_in_rare_situations() {
     }
 }
 
+/// [VQ-17, PLAN-1]
+#[test]
+fn a_guest_arrives_on_a_node_whose_pacemaker_has_shut_down() {
+    let case = super::moves::migration(241_567);
+    assert_eq!(verdict(&case, &case.config), None);
+}
+
 /// [PLAN-14] The seed's `on-fail=standby` would exempt the forecast from the comparison.
 #[test]
 fn resources_leave_a_remote_node_that_is_retried_endlessly() {
