@@ -13,6 +13,8 @@ use crate::add;
 pub struct Verdict {
     /// Whether the planner has prepared the input, so that the graph need not be upstream's.
     pub is_planned: bool,
+    /// Whether a tool has read the CIB from a running cluster in order to show its status.
+    pub is_observed: bool,
     /// The actions that must not be scheduled.
     pub holds: Vec<Hold>,
     /// The members without a controller on which nothing can have started since their history was
@@ -121,7 +123,17 @@ impl Hold {
     }
 }
 
+/// The attribute of the status section for [`Verdict::is_observed`].
+const OBSERVED: &str = "observed";
+
 impl Verdict {
+    /// Marks a tool's copy of the CIB, so that [`Self::is_observed`] is set for it.
+    pub fn mark_observed(cib: &mut Document) {
+        if let Some(status) = cib.root().child("status").map(NodeRef::id) {
+            crate::set(cib, status, OBSERVED, "true");
+        }
+    }
+
     /// The verdict in a scheduler input. It is empty for any other CIB.
     pub fn read(cib: NodeRef<'_>) -> Self {
         let element = cib.child("status").and_then(|status| status.child("planner"));
@@ -135,6 +147,7 @@ impl Verdict {
         Self {
             banned: bans.filter_map(ban).collect(),
             is_planned: element.is_some(),
+            is_observed: cib.child("status").is_some_and(|it| it.attr(OBSERVED).is_some()),
             holds: holds.collect(),
             idle_nodes: idle_nodes.unwrap_or_default(),
             unreachable: unreachable.unwrap_or_default(),
@@ -205,6 +218,7 @@ mod tests {
         ];
         let verdict = Verdict {
             is_planned: true,
+            is_observed: false,
             holds,
             idle_nodes: words("n3"),
             unreachable: words("gone"),

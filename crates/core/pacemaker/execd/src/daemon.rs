@@ -103,6 +103,8 @@ enum ChildOwner {
 pub struct Executor {
     pub(crate) config: Config,
     started_wall_s: i64,
+    /// [RMD-2] Whether all cluster nodes have been disconnected since the last one registered.
+    has_dropped_recurring: bool,
     clients: Clients,
     /// The call ID of the latest request, from any client.
     last_call_id: i32,
@@ -147,6 +149,7 @@ impl Executor {
         let uid = config.cluster_user.map(|user| user.uid);
         let mut executor = Self {
             started_wall_s: seconds(now),
+            has_dropped_recurring: false,
             clients: Clients::new(codec, uid, config.seed),
             config,
             last_call_id: 0,

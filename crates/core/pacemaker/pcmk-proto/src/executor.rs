@@ -23,6 +23,8 @@ pub const PROTOCOL: &str = "1.2";
 pub const WANTS_CLAIMS: &str = "lrmd_wants_claims";
 /// In the reply to such a registration: whether [`Request::Claims`] has something to return.
 pub const HAS_CLAIMS: &str = "lrmd_has_claims";
+/// In the same reply: the executor has cancelled its recurring actions since the previous one.
+pub const DROPPED_RECURRING: &str = "lrmd_dropped_recurring";
 /// An attribute of a remote node's shutdown request. It is set if the node has failed the check of
 /// its watchdog.
 pub const LACKS_WATCHDOG: &str = "lrmd_lacks_watchdog";

@@ -245,6 +245,7 @@ pub fn observed(cib: &Document, unpack_options: UnpackOptions) -> Document {
     if !is_saved_input(cib) {
         expiry::keep_open_entries(&mut status, &Notable::of(cib), unpack_options.now);
         corrections::drop_ended_connections(&mut status);
+        Verdict::mark_observed(&mut status);
     }
     status
 }

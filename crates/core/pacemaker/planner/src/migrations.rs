@@ -11,7 +11,7 @@ use pcmk_types::{Task, ocf};
 use sansio::mutant;
 
 use crate::expiry::advance;
-use crate::status::{is_lost, is_running, may_be_active, runs_on_a_member};
+use crate::status::{is_failed_probe, is_lost, is_running, may_be_active, runs_on_a_member};
 
 /// Presents a migration as a pending start on its target, if [CTRL-43] the source's history has
 /// lost the `migrate_to`, or [CTRL-44] the target is lost.
@@ -128,21 +128,27 @@ pub(crate) fn settle_unanswered(input: &mut Document) {
     open.into_iter().for_each(|(entry, time_s)| advance(input, entry, time_s));
 }
 
-/// [PLAN-16] Removes the pending stop on the source of a migration that has succeeded. The scheduler
-/// would take the resource for active on both nodes, and restart it on the target.
+/// [PLAN-16] Removes the pending stop or the failed probe on the source of a migration that has
+/// succeeded. The scheduler would take the resource for active on both nodes, and restart it on the target.
 pub(crate) fn drop_pending_cleanup(input: &mut Document) {
-    let stops = entries(input, &Task::MigrateTo).filter_map(|(source, migrate_to)| {
-        let stop = source.last().filter(|it| it.is_pending() && it.task() == Task::Stop)?;
-        let arrival = on_target(input.root(), source, migrate_to)?.last_action()?;
-        let has_arrived = migrate_to.is_success_of(&Task::MigrateTo)
-            && arrival.is_success_of(&Task::MigrateFrom)
-            && arrival.migration_source() == migrate_to.migration_source()
-            && !arrival.transition_order(migrate_to).is_some_and(Ordering::is_lt);
-        has_arrived.then(|| stop.0.id())
+    let sources = entries(input, &Task::MigrateTo).filter(|(source, migrate_to)| {
+        let is_unfinished =
+            |it: Entry<'_>| it.is_pending() && it.task() == Task::Stop || is_failed_probe(it);
+        let arrival = on_target(input.root(), *source, *migrate_to).and_then(History::last_action);
+        source.last().is_some_and(is_unfinished)
+            && migrate_to.is_success_of(&Task::MigrateTo)
+            && arrival.is_some_and(|it| {
+                it.is_success_of(&Task::MigrateFrom)
+                    && it.migration_source() == migrate_to.migration_source()
+                    && !it.transition_order(*migrate_to).is_some_and(Ordering::is_lt)
+            })
     });
-    for stop in Vec::from_iter(stops) {
+    let omitted = sources.flat_map(|(source, _)| {
+        source.last().into_iter().chain(source.last_failure().filter(|it| is_failed_probe(*it)))
+    });
+    for entry in Vec::from_iter(omitted.map(|it| it.0.id())) {
         // Only the root element cannot be removed.
-        let _ = input.remove(stop);
+        let _ = input.remove(entry);
     }
 }
 
@@ -407,5 +413,28 @@ pub(crate) mod tests {
         assert_eq!(started(false, &(left(5) + &start(9)), stopped), [""; 0], "it is back");
         assert_eq!(started(false, &(left(5) + &start(3)), stopped), ["n2"]);
         assert_eq!(started(false, &(left(-1) + &start(3)), stopped), ["n2"], "its result was lost");
+    }
+
+    /// [PLAN-16]
+    #[test]
+    fn only_a_finished_migration_hides_what_is_left_on_its_source() {
+        let stop = "operation='stop' op-status='-1' rc-code='193'";
+        let probe = |rc| format!("operation='monitor' op-status='0' rc-code='{rc}'");
+        for (last, arrival, is_omitted) in
+            [(stop, 0, true), (stop, 1, false), (&probe(1), 0, true), (&probe(0), 0, false)]
+        {
+            let leaves = LEAVES.replace("on_node", "migrate_source='n1' on_node");
+            let arrives = ARRIVES.replace("'-1'", &format!("'0' rc-code='{arrival}' call-id='4'"));
+            let cib = format!(
+                "<cib><status><node_state uname='n1'><lrm><lrm_resources><lrm_resource id='vm'>\
+                 {leaves}<lrm_rsc_op id='vm_last_0' {last}/></lrm_resource></lrm_resources></lrm>\
+                 </node_state><node_state uname='n2'><lrm><lrm_resources><lrm_resource id='vm'>\
+                 {arrives}</lrm_resource></lrm_resources></lrm></node_state></status></cib>"
+            );
+            let mut cib = Document::parse(cib.as_bytes()).expect("XML");
+            drop_pending_cleanup(&mut cib);
+            let is_kept = cib.root().descendants().any(|it| it.xml_id() == Some("vm_last_0"));
+            assert_eq!(is_kept, !is_omitted, "{last} {arrival}");
+        }
     }
 }

@@ -27,6 +27,7 @@ struct CheckHistory {
     startup_checks: usize,
     /// Whether the subdaemon has refused a check for lack of memory, and has accepted none since.
     lacks_memory: bool,
+    was_killed: bool,
 }
 
 #[derive(Debug)]
@@ -155,6 +156,11 @@ impl LivenessChecks {
         }
     }
 
+    /// Whether a subdaemon was sent SIGKILL because it had stopped responding.
+    pub(crate) fn has_killed(&self, index: usize) -> bool {
+        self.histories[index].was_killed
+    }
+
     fn on_failure(&mut self, rt: &mut Runtime, now: Now, index: usize, subdaemon: &Subdaemon) {
         self.histories[index].failures += 1;
         let failures = self.histories[index].failures;
@@ -167,6 +173,7 @@ impl LivenessChecks {
             if subdaemon.respawns() {
                 self.reset(index);
             }
+            self.histories[index].was_killed = true;
         } else {
             rt.log(Level::Notice, text);
             // While a respawn can still repair the subdaemon, sbd need not reset the node.

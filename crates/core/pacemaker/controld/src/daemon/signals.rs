@@ -347,6 +347,10 @@ impl Controller {
         for name in downed.unwrap_or_default() {
             self.remote_status().guest_fenced(&name);
         }
+        // [CTRL-37] The fencing may have ended a hold.
+        if self.transition.has_holds() {
+            self.abort(Abort::restart("Guest fenced while actions were held"));
+        }
     }
 
     fn on_transition_end(&mut self, next: NextStep) {

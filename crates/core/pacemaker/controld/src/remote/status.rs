@@ -73,8 +73,9 @@ impl RemoteStatus<'_> {
         let has_restarted = since
             .zip(greeting.uptime)
             .is_some_and(|(since, uptime)| self.has_started_after(since, uptime));
-        let is_outdated =
-            has_restarted || self.host_lost_at(name).is_some_and(|lost| Some(lost) >= since);
+        let is_outdated = has_restarted
+            || greeting.has_dropped_monitors
+            || self.host_lost_at(name).is_some_and(|lost| Some(lost) >= since);
         if is_outdated {
             self.force_probes(name);
         }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use claims::Ledger;
 use ha_xml::{Document, Form, NodeRef, ParseError};
-use pcmk_proto::executor::{HAS_CLAIMS, WANTS_CLAIMS};
+use pcmk_proto::executor::{DROPPED_RECURRING, HAS_CLAIMS, WANTS_CLAIMS};
 use pcmk_types::codes::LegacyCode;
 use sansio::Mono;
 use sansio::edge::{Conn, Frame, Output, Security};
@@ -29,6 +29,8 @@ pub(super) struct Greeting {
     /// Whether the executor keeps claims. Upstream's does not.
     pub(super) keeps_claims: bool,
     pub(super) claims: Ledger,
+    /// Whether the monitors have ended, because no host was connected for a moment.
+    pub(super) has_dropped_monitors: bool,
 }
 
 #[derive(Debug)]
@@ -286,5 +288,6 @@ fn read_greeting(reply: NodeRef<'_>) -> Result<Greeting, ProtocolError> {
         start_state: reply.attr("node_start_state").map(str::to_owned),
         keeps_claims: reply.attr(HAS_CLAIMS).is_some(),
         claims: Ledger::default(),
+        has_dropped_monitors: reply.attr(DROPPED_RECURRING).is_some(),
     })
 }

@@ -110,6 +110,7 @@ impl Executor {
 
     /// Cancels the recurring actions that a disconnection would cancel, for all clients.
     pub fn drop_recurring(&mut self, now: Now) {
+        self.has_dropped_recurring = true;
         self.drop_recurring_of(now, None);
     }
 

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use pcmk_proto::executor::{HAS_CLAIMS, IS_REFRESH, PROTOCOL, WANTS_CLAIMS};
+use pcmk_proto::executor::{DROPPED_RECURRING, HAS_CLAIMS, IS_REFRESH, PROTOCOL, WANTS_CLAIMS};
 use pcmk_proto::xml::XmlBuilder;
 use pcmk_types::Task;
 use pcmk_types::boolean::is_true;
@@ -132,6 +132,8 @@ impl Executor {
         let is_privileged = self.clients.get(conn).is_some_and(|client| client.privileged);
         if is_privileged && request.attr(WANTS_CLAIMS).is_some() {
             xml.set(HAS_CLAIMS, if self.has_claims() { "true" } else { "false" });
+            let has_dropped = std::mem::take(&mut self.has_dropped_recurring);
+            xml.set_opt(DROPPED_RECURRING, has_dropped.then_some("true"));
         }
         Response { rc, reply: Some(xml), notify: false }
     }

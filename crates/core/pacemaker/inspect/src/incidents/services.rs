@@ -314,7 +314,7 @@ impl Services {
         let presence = self.presence(action, false);
         let own = self.outages_of(&action.resource);
         for outage in
-            own.into_iter().chain(self.outages_in_guest(&action.resource)).collect::<Vec<_>>()
+            own.into_iter().chain(self.outages_behind(&action.resource)).collect::<Vec<_>>()
         {
             let Outage { began, from, .. } = &mut self.outages[outage];
             match presence {

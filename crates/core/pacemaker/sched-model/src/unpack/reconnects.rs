@@ -18,7 +18,9 @@ impl Cluster {
                 && container.running_on.iter().all(is_healthy)
                 && !container.is(RscFlags::FAILED)
         });
-        let applies = may_reconnect && self.verdict.is_planned && !self.is_bundle_node(guest);
+        let applies = may_reconnect
+            && (self.verdict.is_planned || self.verdict.is_observed)
+            && !self.is_bundle_node(guest);
         self.awaiting_reconnect.extend(applies.then_some((guest, rsc)));
         applies
     }

@@ -179,6 +179,15 @@ impl RemoteOrderer<'_> {
             self.cluster.fence_node(node, "container failed", false);
         }
         let failed = self.cluster[container].is(RscFlags::FAILED);
+        let connection = &self.cluster[remote];
+        let may_start = connection.is(RscFlags::MANAGED) && connection.assigned.is_some();
+        // [SCHED-106] The DC would wait for the timeout of an action that cannot arrive.
+        if is_known_to_be_down(self.cluster, remote)
+            && !may_start
+            && !self.cluster[node].remote_requires_reset
+        {
+            self.cluster.actions[action].flags.remove(sched_model::ActionFlags::RUNNABLE);
+        }
         let recurs = self.cluster.actions[action].is_recurring();
         match self.ordered_task(action) {
             Task::Start | Task::Promote => {

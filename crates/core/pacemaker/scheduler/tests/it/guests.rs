@@ -9,6 +9,15 @@ const ENDS: &str = "migrate_source='one' migrate_target='two' interval=";
 
 /// The guest runs `app`, and the last action of its connection on node one is `task`.
 fn guest(task: &str, planner: &str) -> TestCluster {
+    guest_with(&entry("app", "start", 0), task, planner)
+}
+
+fn with_fencing(small: TestCluster) -> TestCluster {
+    let small = small.fencing().option("enable-startup-probes", "false");
+    small.resource("<primitive id='power' class='stonith' type='x'/>")
+}
+
+fn guest_with(history: &str, task: &str, planner: &str) -> TestCluster {
     without_probes(2)
         .primitive("vm", &[("remote-node", "guest"), ("allow-migrate", "true")], "")
         .primitive("app", &[], "")
@@ -16,8 +25,7 @@ fn guest(task: &str, planner: &str) -> TestCluster {
         .history(0, connection("guest", task, 0))
         .status(&format!(
             "<node_state id='guest' uname='guest' remote_node='true' in_ccm='true'><lrm id='guest'>\
-             <lrm_resources>{}</lrm_resources></lrm></node_state>{planner}",
-            entry("app", "start", 0)
+             <lrm_resources>{history}</lrm_resources></lrm></node_state>{planner}"
         ))
 }
 
@@ -48,10 +56,7 @@ fn the_connection_migrates_with_the_machine() {
 /// [SCHED-106]
 #[test]
 fn a_guest_without_a_connection_is_fenced_only_if_its_machine_must_stop() {
-    let small = |planner| {
-        let small = guest("stop", planner).fencing().option("enable-startup-probes", "false");
-        small.resource("<primitive id='power' class='stonith' type='x'/>").ran(0, "vm", "start", 0)
-    };
+    let small = |planner| with_fencing(guest("stop", planner)).ran(0, "vm", "start", 0);
     assert!(has(&small(""), "vm_stop_0"));
     let staying = small(PLANNED).constraint(&location("vm", "one", "100"));
     assert!(has(&staying, "guest_start_0 one"));
@@ -74,5 +79,19 @@ fn a_guest_counts_as_fenced_after_both_stops_of_a_failed_migration() {
         let fencing = with_key("stonith-guest").next().expect("the guest is fenced");
         let awaited = with_key("vm_stop_0").filter(|it| waits_for(plan.graph(), fencing, it));
         assert_eq!(awaited.count(), expected, "{planner}");
+    }
+}
+
+/// [SCHED-106]
+#[test]
+fn no_action_is_sent_to_a_guest_whose_connection_cannot_start() {
+    let monitor = "<lrm_rsc_op id='m' operation='monitor' interval='10000' call-id='9' rc-code='0' \
+                   op-status='0' transition-key='1:1:0:0f0f0f0f-0000-0000-0000-000000000000'/>";
+    let history =
+        entry("app", "start", 0).replace("</lrm_resource>", &format!("{monitor}</lrm_resource>"));
+    for (planner, is_sent) in [("", true), (PLANNED, false)] {
+        let small = with_fencing(guest_with(&history, "stop", planner)).ran(0, "vm", "start", 0);
+        let actions = small.option("maintenance-mode", "true").actions();
+        assert_eq!(actions.iter().any(|it| it.starts_with("app_")), is_sent, "{actions:?}");
     }
 }

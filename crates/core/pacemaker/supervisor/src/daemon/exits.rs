@@ -44,11 +44,16 @@ impl Supervisor {
     }
 
     pub(super) fn on_signalled(&mut self, now: Now, process: ProcessId, signal: i32, dumped: bool) {
+        let was_hung = self.index_of(process).is_some_and(|it| self.liveness.has_killed(it));
         let Some((index, label)) = self.mark_down(process) else { return };
         let level = if signal == SIGKILL { Level::Warning } else { Level::Error };
         let core = if dumped { " and dumped core" } else { "" };
         let name = signal_name(signal);
-        self.record_failure(index, format!("was terminated by signal {signal} ({name})"));
+        let reason = match was_hung {
+            true => "stopped responding, so pacemakerd killed it".to_owned(),
+            false => format!("was terminated by signal {signal} ({name})"),
+        };
+        self.record_failure(index, reason);
         self.rt.log(level, format!("{label} terminated with signal {signal} ({name}){core}"));
         self.after_exit(now, index);
     }

@@ -55,6 +55,10 @@ fn a_guest_outlasts_its_migration_and_the_controller_of_its_host() {
     lab.ok(1, "crm_attribute -N n3 -l reboot -n score --update 5");
     lab.ok(1, "crm_resource --ban --resource vm --node n1");
     assert_untouched();
+    // [REM-21] Younger executors cannot show that their nodes have not rebooted.
+    for (node, daemon) in [(2, "pacemaker-execd"), (REMOTE, "pacemaker-remoted")] {
+        lab.wait(node, &format!("test $(ps -o etimes= -p $(pidof {daemon})) -gt 6"));
+    }
     lab.order(&["kill-daemon", "2", "pacemaker-controld"]);
     let reconnect = "lrm_rsc_op[@id='n3_last_0' and @operation='start' and @rc-code='0']";
     lab.wait_for_xpath(1, &format!("//node_state[@uname='n2']//{reconnect}"));

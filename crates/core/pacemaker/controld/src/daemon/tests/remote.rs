@@ -386,7 +386,9 @@ fn the_new_host_probes_if_the_old_hosts_controller_has_restarted_since_it_connec
 
 #[test]
 fn the_new_host_probes_a_node_whose_executor_is_younger_than_the_old_connection() {
-    for (greeting, erasures) in [("uptime='60'", 0), ("uptime='5'", 1), ("", 0)] {
+    for (greeting, erasures) in
+        [("uptime='60'", 0), ("uptime='5'", 1), ("", 0), ("lrmd_dropped_recurring='true'", 1)]
+    {
         let mut kit = Kit::member();
         announce(&mut kit, true);
         kit.advance(60);

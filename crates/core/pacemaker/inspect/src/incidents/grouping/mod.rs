@@ -272,7 +272,9 @@ impl Grouper {
 
     /// A resource that was already down stays down for this incident too, from `since_ms` on.
     fn prolong_outages(&mut self, draft: usize, resource: &str, since_ms: i64) {
-        for outage in self.services.outages_of(resource) {
+        for outage in
+            [self.services.outages_of(resource), self.services.outages_behind(resource)].concat()
+        {
             self.owners[outage] = draft;
             self.drafts[draft].outages.entry(outage).or_insert(since_ms);
         }

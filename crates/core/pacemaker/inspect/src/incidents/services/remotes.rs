@@ -46,11 +46,14 @@ impl Services {
         }
     }
 
-    /// The current outages that have begun on the guest node in a container.
-    pub(super) fn outages_in_guest(&self, container: &str) -> Vec<usize> {
-        let Some(guest) = self.guests.get(container) else { return Vec::new() };
+    /// If a resource is a connection or a guest's container, the current outages that have begun on
+    /// that node.
+    pub(in crate::incidents) fn outages_behind(&self, resource: &str) -> Vec<usize> {
+        let Some(node) = self.guests.get(resource).or(self.remotes.get(resource)) else {
+            return Vec::new();
+        };
         let current = self.services.values().filter_map(|service| service.outage);
-        current.filter(|outage| self.outages[*outage].from == *guest).collect()
+        current.filter(|outage| self.outages[*outage].from == *node).collect()
     }
 
     /// Whether a resource is the connection to a remote or guest node.

@@ -120,6 +120,7 @@ fn a_hung_subdaemon_is_killed_after_five_checks() {
     let prefix = format!("pacemaker-fenced[{pid}] is unresponsive to IPC after ");
     let attempts = machine.log.iter().filter(|line| line.starts_with(&prefix)).count();
     assert_eq!(attempts, 5, "{:?}", machine.log);
+    assert!(machine.journal.iter().any(|it| it.contains("so pacemakerd killed it")));
 }
 
 #[test]

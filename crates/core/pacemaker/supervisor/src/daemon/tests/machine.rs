@@ -43,6 +43,7 @@ pub(super) struct Machine {
     pub(super) debug: Option<&'static str>,
     /// The supervisor's log messages and actions, one per line.
     pub(super) log: Vec<String>,
+    pub(super) journal: Vec<String>,
     /// The frames that were sent to clients.
     pub(super) to_clients: Vec<(Conn, Frame)>,
     /// The environment of the subdaemon that was started last.
@@ -84,6 +85,7 @@ impl Machine {
             corosync: true,
             reports_adopted_status: false,
             backlog: Vec::new(),
+            journal: Vec::new(),
             refusal: None,
             debug: None,
             log: Vec::new(),
@@ -244,6 +246,7 @@ impl Machine {
             }
             Output::Frame { conn, frame } => self.to_clients.push((conn, frame)),
             Output::Process(order) => self.execute_order(order),
+            Output::Journal(event) => self.journal.push(event),
             Output::Log { level, text, .. } if level <= Level::Notice => self.log.push(text),
             Output::Reset(how) => self.log.push(format!("reset {how:?}")),
             Output::SyncDisks => self.log.push("flush".into()),

@@ -146,6 +146,20 @@ fn monitors_end_with_the_last_peer() {
 }
 
 #[test]
+fn a_new_host_learns_whether_the_monitors_have_ended() {
+    for has_gap in [false, true] {
+        let mut bench = Bench::connected();
+        if has_gap {
+            bench.leave(OLD);
+        }
+        bench.incoming(NEW);
+        let attributes = "lrmd_protocol_version='1.1' lrmd_wants_claims='true'";
+        let done = bench.request(NEW, "register", attributes, "");
+        assert_eq!(done.attrs(NEW, "lrmd_dropped_recurring"), [if has_gap { "true" } else { "" }]);
+    }
+}
+
+#[test]
 fn a_result_may_exceed_the_local_ipc_buffer() {
     let done = monitor(&mut Bench::connected(), vec![b'x'; 400_000]);
     assert_eq!(done.attrs(OLD, "lrmd_rsc_output")[0].len(), 400_000);
