@@ -231,7 +231,9 @@ impl Services {
     /// Resources have left the configuration. An uncloned one has lost only its promoted role.
     pub(super) fn on_removed(&mut self, now: i64, deleted: &[String], uncloned: &[String]) {
         let promoted = deleted.iter().chain(uncloned).map(|it| (it.clone(), true));
-        for id in deleted.iter().map(|it| (it.clone(), false)).chain(promoted) {
+        let connections =
+            Vec::from_iter(deleted.iter().filter_map(|it| self.guests.get(it).cloned()));
+        for id in deleted.iter().cloned().chain(connections).map(|it| (it, false)).chain(promoted) {
             self.services.entry(id.clone()).or_default().is_removed = true;
             self.end_if_removed(now, &id);
         }

@@ -72,6 +72,15 @@ fn rare_incidents_get_true_reports() {
     }
 }
 
+/// [JOURNAL-9] Faults of remote nodes, guests, their hosts and their containers.
+#[test]
+fn incidents_on_remote_nodes_get_true_reports() {
+    for seed in [222_002, 222_062, 222_066, 222_192, 222_246, 222_713] {
+        let summary = campaign(&Generated::Incidents, seed, CampaignExtent::Seeds(1), None, |_| {});
+        assert_eq!(summary.failed, []);
+    }
+}
+
 /// Repeated identical updates kept the CIB managers from comparing their copies.
 #[test]
 fn copies_that_went_apart_in_a_join_become_equal() {

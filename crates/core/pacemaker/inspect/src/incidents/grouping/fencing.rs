@@ -16,6 +16,7 @@ impl Grouper {
             .or_else(|| self.drafts.find_open(|draft| draft.has_fault_on(node)))
             .or_else(|| self.owner_of(node))
             .or_else(|| self.incident_of_host(node))
+            .or_else(|| self.drafts.explain_stop(now, self.services.container_of(node)?))
             .unwrap_or_else(|| {
                 self.add(now, Cause::Fencing { node: node.to_owned(), reason: reason.to_owned() })
             });

@@ -56,6 +56,11 @@ impl Services {
         current.filter(|outage| self.outages[*outage].from == *node).collect()
     }
 
+    /// The virtual machine or container of a guest node.
+    pub(in crate::incidents) fn container_of(&self, node: &str) -> Option<&str> {
+        self.guests.iter().find(|(_, guest)| *guest == node).map(|(container, _)| &**container)
+    }
+
     /// Whether a resource is the connection to a remote or guest node.
     pub(in crate::incidents) fn is_connection(&self, resource: &str) -> bool {
         self.remotes.contains(resource)
