@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use cib_status::{Held, Hold, Selection, Verdict};
 use ha_xml::Document;
+use pcmk_types::key::clone_strip;
 use sched_model::UnpackOptions;
 
 use crate::absences::{self, Absence};
@@ -18,6 +19,8 @@ use crate::{guests, members, readdressed, unreachable};
 pub struct Doubts {
     verdict: Verdict,
     remotes: Remotes,
+    /// For each remote node without a host, the banned resources that will be probed there.
+    probed_despite_ban: BTreeMap<String, BTreeSet<String>>,
     absences: Vec<Absence>,
     /// For each guest node, the resource that contains it.
     containers: BTreeMap<String, String>,
@@ -40,8 +43,10 @@ impl Doubts {
         verdict.unreachable = &unreachable.assumed_empty | &unreachable.to_fence;
         verdict.unseen.clone_from(&unseen);
         permitted.update_active(cib.root(), notable);
+        let mut probed_despite_ban = BTreeMap::new();
         let mut banned_from = |node: &str| {
             let banned = permitted.banned_from(node, &constraints);
+            probed_despite_ban.insert(node.to_owned(), &banned - &constraints.kept_off(node));
             verdict.banned.insert(node.to_owned(), banned.clone());
             banned
         };
@@ -53,7 +58,14 @@ impl Doubts {
         verdict.holds.extend(absences.iter().filter_map(Absence::hold));
         verdict.holds.extend(readdressed::holds(cib, unpack_options, &constraints));
         let migrating = pending_migrations(cib.root(), notable);
-        Self { verdict, remotes, absences, containers: guests::containers(cib.root()), migrating }
+        Self {
+            verdict,
+            remotes,
+            probed_despite_ban,
+            absences,
+            containers: guests::containers(cib.root()),
+            migrating,
+        }
     }
 
     pub(crate) fn add_holds(&mut self, holds: Vec<Hold>) {
@@ -119,6 +131,11 @@ impl Doubts {
     /// Whether the lost host of a remote node may have started or promoted this resource there.
     pub fn may_be_on(&self, node: &str, rsc: &str, as_promoted: bool) -> bool {
         self.remotes.may_be_on(node, rsc, as_promoted)
+    }
+
+    /// [PLAN-2] Whether only a ban keeps a resource from waiting for a remote node without a host.
+    pub fn relies_on_ban(&self, node: &str, rsc: &str) -> bool {
+        self.probed_despite_ban.get(node).is_some_and(|ids| ids.contains(clone_strip(rsc)))
     }
 
     #[cfg(test)]

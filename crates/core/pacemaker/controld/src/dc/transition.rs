@@ -421,6 +421,7 @@ impl Transition {
             let timeout_ms = Some(exec.action(index).timeout_ms()).filter(|ms| *ms > 0);
             let total = Duration::from_millis(timeout_ms.unwrap_or(delay_ms) + delay_ms);
             deadlines.insert(index, rt.now().mono + wait + total);
+            self.attempts.on_initiated(rt.now().mono, exec.action(index));
         }
     }
 

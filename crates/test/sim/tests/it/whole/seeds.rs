@@ -81,6 +81,13 @@ fn incidents_on_remote_nodes_get_true_reports() {
     }
 }
 
+/// [PLAN-2] Both cluster nodes are fenced after the ban of a service that runs on a remote node.
+#[test]
+fn a_banned_service_is_probed_on_a_reachable_remote_node_after_a_restart() {
+    let summary = campaign(&Generated::Incidents, 225_143, CampaignExtent::Seeds(1), None, |_| {});
+    assert_eq!(summary.failed, []);
+}
+
 /// Repeated identical updates kept the CIB managers from comparing their copies.
 #[test]
 fn copies_that_went_apart_in_a_join_become_equal() {

@@ -87,6 +87,22 @@ fn the_announcement_of_a_migration_has_the_targets_last_call() {
     assert_eq!(kit.count("peer", &["expect_arrival", "arrival-expected-after=\"12\""]), 1);
 }
 
+/// [PLAN-2]
+#[test]
+fn a_banned_resource_waits_a_second_for_a_remote_node() {
+    let mut kit = Kit::idle_dc();
+    kit.configuration = "<resources><primitive id='far' class='ocf' provider='pacemaker' \
+        type='remote'/><primitive id='web2' class='lsb' type='web'/></resources><constraints>\
+        <rsc_location id='l' rsc='web2' node='far' score='-INFINITY'/></constraints>";
+    kit.states = "<node_state id='far' uname='far' remote_node='true' in_ccm='true'/>".into();
+    let connection = action(1, "start", "id='far'", 2, "");
+    let connection = connection.replace("heartbeat", "pacemaker").replace("Dummy", "remote");
+    kit.plan(&plan(50, &(connection + &start(2, 3, ""))));
+    assert_eq!([1, 2].map(|id| kit.is_action_pending(id)), [true, false]);
+    kit.advance(2);
+    assert!(kit.is_action_pending(2));
+}
+
 /// [CTRL-86]
 #[test]
 fn no_action_begins_after_a_date_rule_has_changed_its_result() {

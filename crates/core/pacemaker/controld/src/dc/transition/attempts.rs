@@ -25,6 +25,8 @@ pub(crate) struct Attempts {
     /// The current graph's attempts that have a pending entry, by action ID. Each has the end of
     /// its grace period, unless that has passed.
     recorded: BTreeMap<u32, Option<Mono>>,
+    /// The same for all attempts that the graph has initiated, counted from that moment.
+    initiated: BTreeMap<u32, Option<Mono>>,
     /// The attempts that the last scheduler input showed as stops.
     earlier: Vec<Attempt>,
     /// When each earlier attempt is overdue, by transition key. `None` once it is.
@@ -46,7 +48,8 @@ impl Attempts {
     }
 
     pub(crate) fn deadline(&self) -> Option<Mono> {
-        self.recorded.values().chain(self.deadlines.values()).flatten().copied().min()
+        let grace_periods = self.recorded.values().chain(self.initiated.values());
+        grace_periods.chain(self.deadlines.values()).flatten().copied().min()
     }
 
     pub(super) fn on_graph(&mut self, now: Mono, graph: &Graph, doubts: &Doubts) {
@@ -63,10 +66,23 @@ impl Attempts {
 
     pub(super) fn on_discarded(&mut self) {
         self.recorded.clear();
+        self.initiated.clear();
+    }
+
+    pub(super) fn on_initiated(&mut self, now: Mono, action: &Action) {
+        if started_connection(action).is_some() {
+            self.initiated.entry(action.header.id).or_insert(Some(now + GRACE));
+        }
+    }
+
+    /// Whether an attempt has taken longer than it would with a reachable node.
+    pub(super) fn is_slow(&self, action: &Action) -> bool {
+        self.initiated.get(&action.header.id).is_some_and(Option::is_none)
     }
 
     pub(super) fn on_confirmed(&mut self, action: &Action) {
         self.recorded.remove(&action.header.id);
+        self.initiated.remove(&action.header.id);
     }
 
     pub(super) fn has_earlier(&self) -> bool {
@@ -98,7 +114,9 @@ impl Transition {
     pub(crate) fn on_attempt_timeout(&mut self, rt: &mut Runtime, fsm: &mut Fsm) {
         let now = rt.now().mono;
         let expire = |end: &mut Option<Mono>| end.take_if(|end| *end <= now);
-        self.needs_pass |= self.attempts.recorded.values_mut().filter_map(expire).count() > 0;
+        let Attempts { recorded, initiated, .. } = &mut self.attempts;
+        let grace_periods = recorded.values_mut().chain(initiated.values_mut());
+        self.needs_pass |= grace_periods.filter_map(expire).count() > 0;
         if self.attempts.deadlines.values_mut().filter_map(expire).count() > 0 {
             self.abort(rt, fsm, Abort::restart("Action lost"));
         }

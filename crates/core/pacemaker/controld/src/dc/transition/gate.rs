@@ -9,7 +9,9 @@ use transition::{
     Action, ActionIndex, ActionKind, Executor, Graph, GraphExecution, InitiateOutcome, JobCounts,
 };
 
-use super::action::{clone_name, is_no_wait, is_unfencing, moved_connection, router, target};
+use super::action::{
+    clone_name, is_no_wait, is_unfencing, moved_connection, router, started_connection, target,
+};
 use super::attempts::Attempts;
 use super::index::GraphIndex;
 use super::probe_windows::ProbeWindows;
@@ -76,6 +78,8 @@ pub(super) struct Gate<'a> {
     windows: &'a mut ProbeWindows,
     /// The remote nodes without a host that the graph has yet to reconnect or fence.
     awaited_remotes: Vec<String>,
+    /// The remote nodes without a host that will be connected in a moment, if they are reachable.
+    connecting_remotes: Vec<String>,
     /// A probe of a remote connection is pending or ready.
     probes_connection: bool,
     /// The remote nodes with a pending action.
@@ -103,7 +107,16 @@ impl<'a> Gate<'a> {
         let ends_early = mutant::active("REM-9/weaken") && attempts.has_earlier();
         let awaited = reconnects.outstanding(execution);
         let awaited = awaited.filter(|node| !(limits.has_fencing_failed)(node) && !ends_early);
+        let recoveries = reconnects.recoveries().filter_map(|id| execution.find(id));
+        let connecting = recoveries
+            .filter(|at| is_pending_or_ready(execution, *at))
+            .map(|at| execution.action(at))
+            .filter(|action| !attempts.is_slow(action) && !attempts.delays(action));
         let mut gate = Self {
+            connecting_remotes: connecting
+                .filter_map(started_connection)
+                .map(str::to_owned)
+                .collect(),
             limits,
             doubts,
             attempts,
@@ -246,7 +259,10 @@ impl<'a> Gate<'a> {
             let may_be_on = |node: &String| {
                 self.doubts.may_be_on(node, &resource.id, *operation == Task::Promote)
             };
-            let is_doubtful = self.awaited_remotes.iter().any(may_be_on);
+            // [PLAN-2] The ban may be newer than a start there, and the probe will show that.
+            let relies_on_ban = |node: &String| self.doubts.relies_on_ban(node, &resource.id);
+            let is_doubtful = self.awaited_remotes.iter().any(may_be_on)
+                || self.connecting_remotes.iter().any(relies_on_ban);
             self.probes_connection || (is_doubtful && !self.reconnects.is_prerequisite(action))
         })
     }

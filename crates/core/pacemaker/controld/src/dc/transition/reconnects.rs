@@ -56,6 +56,11 @@ impl Reconnects {
         self.prerequisites.contains(&action.header.id)
     }
 
+    /// The actions that connect to a remote node without a host, or fence it.
+    pub(super) fn recoveries(&self) -> impl Iterator<Item = u32> {
+        self.recoveries.values().flatten().copied()
+    }
+
     /// [REM-9] The nodes that the graph has yet to reconnect or fence. The lost host may have
     /// started resources there whose results reached no surviving node.
     pub(super) fn outstanding<'a>(

@@ -25,6 +25,10 @@ impl Grouper {
             return owner.or(absent);
         }
         let resource = clone_strip(&action.resource);
+        // The connection to a remote node that is shutting down stops for that reason.
+        let absent = absent.or_else(|| {
+            self.absent.get(resource).copied().filter(|_| self.services.is_connection(resource))
+        });
         let draft = absent.or(owner.filter(|it| self.drafts[*it].is_open));
         let draft = draft.or_else(|| self.drafts.explain_stop(now, resource));
         let draft = draft.or_else(|| self.incident_of_host(&action.node));
