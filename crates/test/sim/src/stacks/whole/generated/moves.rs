@@ -35,9 +35,19 @@ struct Move {
     other: Node,
 }
 
-/// The live migration of a virtual machine, sometimes with a service that is ordered after it,
-/// and sometimes with a guest node in it.
+/// The live migration of a virtual machine, sometimes with a guest node in it.
 pub(super) fn migration(seed: u64) -> Case {
+    let mut rng = Rng::new(seed).fork(6);
+    if rng.chance(300) { guest_migration(seed, rng) } else { plain_migration(seed) }
+}
+
+pub(super) fn plain_migration(seed: u64) -> Case {
+    let (drawn, config) = virtual_machine(seed);
+    drawn.case(seed, config, Trigger::DuringVerb(Verb::MigrateTo))
+}
+
+/// A machine that can migrate, sometimes with a service that is ordered after it.
+fn virtual_machine(seed: u64) -> (Move, Config) {
     let mut drawn = Move::new(Rng::new(seed).fork(4), "vm", Role::Started);
     let vm = Resource { meta: options([("allow-migrate", "true")]), ..Resource::primitive("vm") };
     let mut config = drawn.cluster(vm);
@@ -46,10 +56,11 @@ pub(super) fn migration(seed: u64) -> Case {
         let order = Order::new((Verb::Start, "vm"), (Verb::Start, "app"));
         config.constraints.push(Constraint::Order(order));
     }
-    let mut rng = Rng::new(seed).fork(6);
-    if !rng.chance(300) {
-        return drawn.case(seed, config, Trigger::DuringVerb(Verb::MigrateTo));
-    }
+    (drawn, config)
+}
+
+fn guest_migration(seed: u64, mut rng: Rng) -> Case {
+    let (drawn, mut config) = virtual_machine(seed);
     add_guest(&mut config, rng.chance(200));
     let action = *rng.pick(&[0, 0, 1, 2]).expect("the list is not empty");
     let moment = if rng.chance(500) { Trigger::DuringAction } else { Trigger::AfterAction };

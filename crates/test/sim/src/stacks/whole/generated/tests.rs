@@ -484,7 +484,7 @@ fn the_guarantees_hold_for_interrupted_migrations() {
         (3728, "[CTRL-81] a node with a newer CIB joins, and probes are disabled"),
         (7537, "[CLAIM-12] all of the target's daemons restart before an edit"),
     ] {
-        let case = super::moves::migration(seed);
+        let case = super::moves::plain_migration(seed);
         assert_eq!(verdict(&case, &case.config), None, "{situation}");
     }
 }

@@ -52,11 +52,7 @@ pub(super) fn needless_stop(truth: &Truth, member: Member<'_>, call: &Call) -> O
     truth.instances.get(&call.id).filter(|it| it.serves(call.verb.role()))?;
     let (episode, node) = (&truth.episode, &truth.nodes[&call.id.node]);
     let related = member.related();
-    let is_in_guest = is_remote(call.id.node) && related.len() == 1
-        // Only a connection that migrates keeps the guest's promotion scores.
-        && (call.verb == Verb::Stop || !member.config.members().any(|it| it.has_meta("remote-allow-migrate", "false")));
-    let migrates = member.config.members().any(|it| it.has_meta("allow-migrate", "true"));
-    if truth.keeps_guest && migrates && (is_in_guest || member.resource.is_container()) {
+    if truth.keeps_guest && interrupts_migrating_guest(member, call) {
         return Some("the guest was to migrate live".into());
     }
     let is_affected = |it: &Member<'_>| {
@@ -92,6 +88,15 @@ pub(super) fn needless_stop(truth: &Truth, member: Member<'_>, call: &Call) -> O
             && member.meta("requires").is_none_or(|it| it == "unfencing")
         || (!is_pinned || member.resource.is_container()) && has_anything_changed;
     (!has_cause).then(|| "the service is healthy, and nothing that concerns it has changed".into())
+}
+
+/// Whether a stop or demotion hits a guest that can migrate, or an independent service in it.
+fn interrupts_migrating_guest(member: Member<'_>, call: &Call) -> bool {
+    let has = |name, value| member.config.members().any(|it| it.has_meta(name, value));
+    // Only a connection that migrates keeps the guest's promotion scores.
+    let may_lose_score = call.verb == Verb::Demote && has("remote-allow-migrate", "false");
+    let is_service = is_remote(call.id.node) && member.related().len() == 1 && !may_lose_score;
+    has("allow-migrate", "true") && (is_service || member.resource.is_container())
 }
 
 /// A controller that exits without a fault must have stopped its node's resources.
