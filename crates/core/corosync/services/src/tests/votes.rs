@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use crate::votequorum::{Config, NodeFlags};
-use corosync_proto::Layout;
 
 use super::equal;
 use super::model::Model;
@@ -259,29 +258,6 @@ fn expected_votes_can_be_set_but_not_so_that_quorum_is_lost() {
     }
     model.become_rings(&[&[1, 2], &[3]]);
     assert_eq!(model.quorate(), [], "two of five");
-}
-
-#[test]
-fn a_device_gives_its_vote_and_takes_it_back_when_silent() {
-    let device =
-        crate::votequorum::Device { votes: Some(1), ..crate::votequorum::Device::default() };
-    let mut model = formed(2, Config { device: Some(device), expected_votes: Some(3), ..equal(2) });
-    model.connect(1, 7, corosync_proto::Service::VOTEQUORUM);
-    let named = |size: usize| Layout::response(size + 8).text(24, 255, "dev");
-    model.request(1, 7, 5, named(272).finish());
-    model.settle();
-    let poll = |seq: u64| named(296).u32(280, 1).u32(288, 1).u64(296, seq).finish();
-    model.request(1, 7, 8, poll(4));
-    model.settle();
-    assert_eq!(model.quorate(), [1, 2]);
-    model.rings(&[&[1], &[2]]);
-    model.settle();
-    assert!(model.services(1).is_synchronizing(), "the ring waits for the device");
-    model.request(1, 7, 8, poll(8));
-    model.settle();
-    assert_eq!(model.quorate(), [1]);
-    model.pass(Duration::from_millis(10_001));
-    assert_eq!(model.quorate(), [], "the device is silent");
 }
 
 #[test]

@@ -12,6 +12,12 @@ use super::{
     DEVICE_NODE, Message, NodeFlags, NodeState, NodeVotes, Recalculation, Timer, VoteQuorum,
 };
 
+/// The flags that describe a node's quorum device.
+const DEVICE_FLAGS: NodeFlags = NodeFlags::QDEVICE_REGISTERED
+    .union(NodeFlags::QDEVICE_ALIVE)
+    .union(NodeFlags::QDEVICE_CAST_VOTE)
+    .union(NodeFlags::QDEVICE_MASTER_WINS);
+
 /// The cluster's quorum device. Whether it is registered, alive and voting on a particular node is
 /// in that node's flags.
 #[derive(Clone, Debug, Default)]
@@ -40,6 +46,12 @@ impl VoteQuorum {
     /// Whether a quorum device is registered on this node.
     pub fn has_device(&self) -> bool {
         self.own().flags.contains(NodeFlags::QDEVICE_REGISTERED)
+    }
+
+    /// The flags of this node's own report, with the device's current state. The device may have
+    /// withdrawn its vote since the report was sent.
+    pub(super) fn with_own_device(&self, reported: NodeFlags) -> NodeFlags {
+        reported.difference(DEVICE_FLAGS) | self.own().flags.intersection(DEVICE_FLAGS)
     }
 
     /// Whether `master_wins` makes the partition quorate, which it does if the device votes for any
@@ -158,12 +170,7 @@ impl VoteQuorum {
         }
         self.timers.disarm(Timer::Device);
         self.device.blocks_sync = false;
-        self.own_mut().flags.remove(
-            NodeFlags::QDEVICE_REGISTERED
-                | NodeFlags::QDEVICE_ALIVE
-                | NodeFlags::QDEVICE_CAST_VOTE
-                | NodeFlags::QDEVICE_MASTER_WINS,
-        );
+        self.own_mut().flags.remove(DEVICE_FLAGS);
         self.send_node_info(self.me);
         self.send(&Message::Device { register: false, name: name.into() });
         Status::Ok

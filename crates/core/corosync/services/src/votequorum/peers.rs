@@ -15,7 +15,13 @@ impl VoteQuorum {
         let is_valid = match Message::decode(bytes) {
             // [VQ-16] Ignore an update that was queued in an earlier ring. Totem sends it after the
             // synchronization, in which its sender has already reported a newer state.
-            Ok(Message::NodeInfo { ring: Some(ring), .. }) if ring != self.ring.seq => true,
+            Ok(Message::NodeInfo { node, ring: Some(ring), .. }) if ring != self.ring.seq => {
+                // Members that do not read the ring's number have applied the update.
+                if from == self.me {
+                    self.send_node_info(node);
+                }
+                true
+            }
             Ok(Message::NodeInfo { node, votes, expected_votes, flags, .. }) => {
                 let flags = self.take_idle_flag(from, node, flags);
                 let reported = NodeVotes { state: NodeState::Member, votes, expected_votes, flags };
@@ -73,7 +79,9 @@ impl VoteQuorum {
         let expected_votes =
             if is_trusted { reported.expected_votes } else { self.own().expected_votes };
         let state = if is_leaving { NodeState::Leaving } else { NodeState::Member };
-        let new = NodeVotes { state, expected_votes, ..reported };
+        let flags =
+            if node == self.me { self.with_own_device(reported.flags) } else { reported.flags };
+        let new = NodeVotes { state, expected_votes, flags, ..reported };
         self.nodes.insert(node, new);
 
         if self.last_man_standing && new.votes > 1 {
