@@ -48,6 +48,7 @@ usage: cargo xtask sim [--stack NAME] [--seeds N | --for TIME] [--from SEED] [--
                      forecasts    edits and crashes whose predicted effects are checked
                      migrations   overlapping faults during a live migration
                      switchovers  overlapping faults while a service or a promotion moves
+                     constraints  generated clusters with roles in colocations, tags and templates
                    A campaign of whole also runs a campaign of generated.
 
   --seeds N        Run N seeds (default: 300, unless the stack sets its own count)

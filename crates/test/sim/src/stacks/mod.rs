@@ -34,6 +34,7 @@ pub const STACKS: &[&dyn Subject] = &[
     &Generated::Forecasts,
     &Generated::Migrations,
     &Generated::Switchovers,
+    &Generated::Constraints,
 ];
 
 /// Looks up a stack in [`STACKS`].

@@ -180,6 +180,7 @@ impl fmt::Display for Case {
         ] {
             lines.extend((!options.is_empty()).then(|| format!("{name}{}", words(options))));
         }
+        lines.extend(config.notations.iter().map(|it| format!("written with {it:?}")));
         lines.extend(config.resources.iter().map(Resource::to_string));
         lines.extend(config.constraints.iter().map(Constraint::to_string));
         lines.extend(self.steps.iter().zip(1..).map(|(step, number)| format!("{number}. {step}")));
@@ -231,7 +232,8 @@ impl fmt::Display for Constraint {
             }
             Self::Colocation(it) => {
                 let score = readable_score(it.score);
-                write!(f, "colocation {} with {}:{:?} {score}", it.rsc, it.with, it.with_role)
+                let (role, with_role) = (it.role, it.with_role_name());
+                write!(f, "colocation {}:{role:?} with {}:{with_role} {score}", it.rsc, it.with)
             }
             Self::Order(it) => {
                 let [first, then] =

@@ -25,6 +25,18 @@ pub(super) struct Config {
     pub fencing: Fencing,
     /// The `pcmk_*` parameters of every fence device.
     pub device_options: Options,
+    pub notations: BTreeSet<Notation>,
+}
+
+/// Another way to write the same configuration.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Notation {
+    /// Each primitive gets its agent and operations from a template.
+    Templates,
+    /// Constraints outside sets name a tag that has the resource.
+    Tags,
+    /// Locations name the resource by `rsc-pattern`.
+    Patterns,
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -135,8 +147,11 @@ pub(super) struct Location {
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Colocation {
     pub rsc: String,
+    pub role: Role,
     pub with: String,
     pub with_role: Role,
+    /// Whether a promoted instance of `with` does not count.
+    pub is_with_unpromoted: bool,
     pub score: i32,
 }
 
@@ -156,6 +171,10 @@ pub(super) enum SetKind {
     FanIn,
     /// Each member runs with the previous one.
     Together,
+    /// The last member starts after any of the others.
+    AnyOf,
+    /// No two members run on one node.
+    Apart,
 }
 
 /// A primitive with everything that it inherits from.
@@ -244,6 +263,15 @@ impl Config {
                 Constraint::Colocation(it) if it.score.abs() == INFINITY => all.push(it.clone()),
                 Constraint::Set(SetKind::Together, ids) => {
                     all.extend(ids.windows(2).map(|pair| Colocation::together(&pair[1], &pair[0])));
+                }
+                Constraint::Set(SetKind::Apart, ids) => {
+                    for (index, rsc) in ids.iter().enumerate() {
+                        let apart = |with: &String| Colocation {
+                            score: -INFINITY,
+                            ..Colocation::together(rsc, with)
+                        };
+                        all.extend(ids[..index].iter().map(apart));
+                    }
                 }
                 _ => {}
             }
@@ -348,6 +376,14 @@ impl<'a> Member<'a> {
         self.config.constraints.iter().filter_map(move |constraint| match constraint {
             Constraint::Location(location) if self.is_in(&location.rsc) => Some(location),
             _ => None,
+        })
+    }
+
+    /// For each set with `require-all=false` before the primitive, its resources.
+    pub(super) fn alternatives(self) -> impl Iterator<Item = &'a [String]> {
+        self.config.constraints.iter().filter_map(move |constraint| {
+            let Constraint::Set(SetKind::AnyOf, ids) = constraint else { return None };
+            ids.split_last().filter(|(last, _)| self.is_in(last)).map(|(_, others)| others)
         })
     }
 
@@ -505,7 +541,18 @@ impl Location {
 
 impl Colocation {
     pub(super) fn together(rsc: &str, with: &str) -> Self {
-        Self { rsc: rsc.into(), with: with.into(), with_role: Role::Started, score: INFINITY }
+        Self {
+            rsc: rsc.into(),
+            role: Role::Started,
+            with: with.into(),
+            with_role: Role::Started,
+            is_with_unpromoted: false,
+            score: INFINITY,
+        }
+    }
+
+    pub(super) fn with_role_name(&self) -> String {
+        if self.is_with_unpromoted { "Unpromoted".into() } else { format!("{:?}", self.with_role) }
     }
 }
 

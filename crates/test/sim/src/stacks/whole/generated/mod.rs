@@ -54,6 +54,8 @@ pub enum Generated {
     Migrations,
     /// A seed draws faults that interrupt the move of a service or of a promoted role.
     Switchovers,
+    /// A seed draws constraints with roles, alternatives, tags and templates.
+    Constraints,
 }
 
 impl Generated {
@@ -65,6 +67,7 @@ impl Generated {
             Self::Forecasts => draw::forecast_case(plan.seed, plan.nodes),
             Self::Migrations => moves::migration(plan.seed),
             Self::Switchovers => moves::switchover(plan.seed),
+            Self::Constraints => draw::constraints_case(plan.seed, plan.nodes),
         }
     }
 }
@@ -108,6 +111,7 @@ impl Subject for Generated {
             Self::Forecasts => "forecasts",
             Self::Migrations => "migrations",
             Self::Switchovers => "switchovers",
+            Self::Constraints => "constraints",
         }
     }
 
@@ -119,6 +123,7 @@ impl Subject for Generated {
             Self::Forecasts => &Self::Forecasts,
             Self::Migrations => &Self::Migrations,
             Self::Switchovers => &Self::Switchovers,
+            Self::Constraints => &Self::Constraints,
         };
         let nodes = nodes.unwrap_or_else(|| draw::node_count(seed));
         Plan {
@@ -141,6 +146,7 @@ impl Subject for Generated {
             Self::Forecasts => |plan, keep| run(&Self::Forecasts.case(plan), keep),
             Self::Migrations => |plan, keep| run(&Self::Migrations.case(plan), keep),
             Self::Switchovers => |plan, keep| run(&Self::Switchovers.case(plan), keep),
+            Self::Constraints => |plan, keep| run(&Self::Constraints.case(plan), keep),
         })
     }
 

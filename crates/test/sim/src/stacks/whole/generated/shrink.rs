@@ -87,6 +87,10 @@ const PASSES: &[Pass] = &[
     },
     remove_option,
     |case, index| case.steps.get_mut(index).map(|step| step.0 = Trigger::Settled),
+    |case, index| {
+        let chosen = *case.config.notations.iter().nth(index)?;
+        case.config.notations.take(&chosen).map(drop)
+    },
 ];
 
 const WATCHDOG_TIMEOUT: &str = "stonith-watchdog-timeout";

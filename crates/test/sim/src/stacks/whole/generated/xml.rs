@@ -6,8 +6,8 @@ use pcmk_types::score::readable_score;
 use sansio::observe::Node;
 
 use super::config::{
-    Config, Constraint, Fencing, Location, NodeConfig, NodeKind, Options, Primitive, Resource,
-    Role, SetKind, options,
+    Colocation, Config, Constraint, Fencing, Location, NodeConfig, NodeKind, Notation, Options,
+    Primitive, Resource, Role, SetKind, options,
 };
 use crate::stacks::whole::shape::TICKET;
 
@@ -15,6 +15,8 @@ use crate::stacks::whole::shape::TICKET;
 pub(super) const VERSION_PROPERTY: &str = "sim-version";
 /// The monitor interval, monitor timeout and start timeout of a remote connection.
 pub(super) const CONNECTION_TIMES_S: [u64; 3] = [10, 20, 60];
+const SEQUENTIAL: &str = "sequential='true'";
+const AGENT: &str = "class='ocf' provider='sim' type='Service'";
 
 /// `kept` is the XML of the properties that the cluster has set itself.
 pub(super) fn configuration(config: &Config, version: usize, kept: &str) -> String {
@@ -23,7 +25,10 @@ pub(super) fn configuration(config: &Config, version: usize, kept: &str) -> Stri
     let properties = pairs("option", &properties);
     let nodes: String =
         config.nodes.iter().filter(|(_, it)| !it.is_new).map(|(id, it)| node(*id, it)).collect();
-    let mut resources: String = config.resources.iter().map(resource).collect();
+    let has_templates = config.notations.contains(&Notation::Templates);
+    let members = config.members().filter(|_| has_templates);
+    let mut resources: String = members.map(|it| template(it.primitive)).collect();
+    resources.extend(config.resources.iter().map(|it| resource(it, has_templates)));
     let numbered = config.constraints.iter().enumerate();
     let mut constraints: String =
         numbered.map(|(number, it)| constraint(config, &format!("c{number}"), it)).collect();
@@ -43,12 +48,29 @@ pub(super) fn configuration(config: &Config, version: usize, kept: &str) -> Stri
          {properties}{kept}</cluster_property_set></crm_config><nodes>{nodes}</nodes>\
          <resources>{resources}</resources><constraints>{constraints}</constraints>\
          <rsc_defaults>{}</rsc_defaults><op_defaults>{}</op_defaults>\
-         <fencing-topology>{}</fencing-topology>{}</configuration>",
+         <fencing-topology>{}</fencing-topology>{}{}</configuration>",
         set("meta_attributes", "rsc-defaults", &config.rsc_defaults),
         set("meta_attributes", "op-defaults", &config.op_defaults),
         topology(config),
         acls(config),
+        tags(config),
     )
+}
+
+fn tags(config: &Config) -> String {
+    if !config.notations.contains(&Notation::Tags) {
+        return String::new();
+    }
+    let tag =
+        |Resource { id, .. }: &Resource| format!("<tag id='{id}-tag'><obj_ref id='{id}'/></tag>");
+    format!("<tags>{}</tags>", config.resources.iter().map(tag).collect::<String>())
+}
+
+/// The ID by which a constraint names a resource.
+fn reference(config: &Config, id: &str) -> String {
+    let has_tag = config.notations.contains(&Notation::Tags)
+        && config.resources.iter().any(|resource| resource.id == id);
+    if has_tag { format!("{id}-tag") } else { id.to_owned() }
 }
 
 /// A remote node acts as the user of its name, so its agents need the right to set attributes.
@@ -99,14 +121,14 @@ fn node(id: Node, node: &NodeConfig) -> String {
     }
 }
 
-fn resource(resource: &Resource) -> String {
+fn resource(resource: &Resource, has_templates: bool) -> String {
     let id = &resource.id;
     if resource.members[0].id == *id {
         let mut only = resource.members[0].clone();
         only.meta = resource.meta.clone().into_iter().chain(only.meta).collect();
-        return primitive(&only);
+        return primitive(&only, has_templates);
     }
-    let members: String = resource.members.iter().map(primitive).collect();
+    let members: String = resource.members.iter().map(|it| primitive(it, has_templates)).collect();
     let meta = set("meta_attributes", id, &resource.meta);
     match (resource.is_clone, resource.members.len()) {
         (false, _) => format!("<group id='{id}'>{meta}{members}</group>"),
@@ -115,8 +137,12 @@ fn resource(resource: &Resource) -> String {
     }
 }
 
-fn primitive(primitive: &Primitive) -> String {
-    let Primitive { id, service, tuning, .. } = primitive;
+fn template(primitive: &Primitive) -> String {
+    format!("<template id='{}-template' {AGENT}>{}</template>", primitive.id, operations(primitive))
+}
+
+fn operations(primitive: &Primitive) -> String {
+    let id = &primitive.id;
     let mut ops = String::new();
     for op in &primitive.ops {
         let (name, interval) = (op.verb.name(), op.interval_s);
@@ -124,10 +150,18 @@ fn primitive(primitive: &Primitive) -> String {
         ops.extend(op.options.iter().map(|(name, value)| format!(" {name}='{value}'")));
         ops += "/>";
     }
+    format!("<operations>{ops}</operations>")
+}
+
+fn primitive(primitive: &Primitive, has_template: bool) -> String {
+    let Primitive { id, service, tuning, .. } = primitive;
     let parameters = options([("service", service), ("tuning", &tuning.to_string())]);
+    let (agent, ops) = match has_template {
+        true => (format!("template='{id}-template'"), String::new()),
+        false => (AGENT.to_owned(), operations(primitive)),
+    };
     format!(
-        "<primitive id='{id}' class='ocf' provider='sim' type='Service'>{}{}{}\
-         <operations>{ops}</operations></primitive>",
+        "<primitive id='{id}' {agent}>{}{}{}{ops}</primitive>",
         set("instance_attributes", id, &parameters),
         set("meta_attributes", id, &primitive.meta),
         utilization(id, primitive.load),
@@ -210,51 +244,68 @@ fn topology(config: &Config) -> String {
 fn constraint(config: &Config, id: &str, constraint: &Constraint) -> String {
     match constraint {
         Constraint::Location(it) => location(config, id, it),
-        Constraint::Colocation(it) => format!(
-            "<rsc_colocation id='{id}' rsc='{}' with-rsc='{}' with-rsc-role='{:?}' score='{}'/>",
-            it.rsc,
-            it.with,
-            it.with_role,
-            readable_score(it.score)
-        ),
+        Constraint::Colocation(it) => colocation(config, id, it),
         Constraint::Order(it) => format!(
             "<rsc_order id='{id}' first='{}' first-action='{}' then='{}' then-action='{}' \
              kind='{}' symmetrical='{}'/>",
-            it.first.1,
+            reference(config, &it.first.1),
             it.first.0.name(),
-            it.then.1,
+            reference(config, &it.then.1),
             it.then.0.name(),
             it.kind,
             it.is_symmetrical
         ),
         Constraint::Set(SetKind::Sequence, ids) => {
-            format!("<rsc_order id='{id}'>{}</rsc_order>", resource_set(id, ids, true))
+            format!("<rsc_order id='{id}'>{}</rsc_order>", resource_set(id, ids, SEQUENTIAL))
         }
-        Constraint::Set(SetKind::FanIn, ids) => {
+        Constraint::Set(kind @ (SetKind::FanIn | SetKind::AnyOf), ids) => {
             let (others, last) = ids.split_at(ids.len() - 1);
-            let sets = resource_set(id, others, false) + &resource_set(id, last, true);
+            let any = if *kind == SetKind::AnyOf { " require-all='false'" } else { "" };
+            let others = resource_set(id, others, &format!("sequential='false'{any}"));
+            let sets = others + &resource_set(id, last, SEQUENTIAL);
             format!("<rsc_order id='{id}'>{sets}</rsc_order>")
         }
-        Constraint::Set(SetKind::Together, ids) => format!(
-            "<rsc_colocation id='{id}' score='INFINITY'>{}</rsc_colocation>",
-            resource_set(id, ids, true)
+        Constraint::Set(kind @ (SetKind::Together | SetKind::Apart), ids) => format!(
+            "<rsc_colocation id='{id}' score='{}INFINITY'>{}</rsc_colocation>",
+            if *kind == SetKind::Apart { "-" } else { "" },
+            resource_set(id, ids, SEQUENTIAL)
         ),
         Constraint::Ticket { rsc, loss_policy } => format!(
-            "<rsc_ticket id='{id}' rsc='{rsc}' ticket='{TICKET}' loss-policy='{loss_policy}'/>"
+            "<rsc_ticket id='{id}' rsc='{}' ticket='{TICKET}' loss-policy='{loss_policy}'/>",
+            reference(config, rsc)
         ),
     }
 }
 
-fn resource_set(id: &str, ids: &[String], is_sequential: bool) -> String {
+fn colocation(config: &Config, id: &str, colocation: &Colocation) -> String {
+    // Only one of the two resources may be a tag.
+    let (rsc, with) = match config.resources.len().is_multiple_of(2) {
+        true => (reference(config, &colocation.rsc), colocation.with.clone()),
+        false => (colocation.rsc.clone(), reference(config, &colocation.with)),
+    };
+    let role = if colocation.role == Role::Promoted { " rsc-role='Promoted'" } else { "" };
+    format!(
+        "<rsc_colocation id='{id}' rsc='{rsc}'{role} with-rsc='{with}' with-rsc-role='{}' \
+         score='{}'/>",
+        colocation.with_role_name(),
+        readable_score(colocation.score)
+    )
+}
+
+fn resource_set(id: &str, ids: &[String], attributes: &str) -> String {
     let refs: String = ids.iter().map(|id| format!("<resource_ref id='{id}'/>")).collect();
-    format!("<resource_set id='{id}-{}' sequential='{is_sequential}'>{refs}</resource_set>", ids[0])
+    format!("<resource_set id='{id}-{}' {attributes}>{refs}</resource_set>", ids[0])
 }
 
 fn location(config: &Config, id: &str, location: &Location) -> String {
     let (node, score) = (&config.nodes[&location.node].name, readable_score(location.score));
     let role = if location.role == Role::Promoted { " role='Promoted'" } else { "" };
     let discovery = location.discovery.map(|value| format!(" resource-discovery='{value}'"));
-    let head = format!("id='{id}' rsc='{}'{}", location.rsc, discovery.unwrap_or_default());
+    let rsc = match config.notations.contains(&Notation::Patterns) {
+        true => format!("rsc-pattern='^{}$'", location.rsc),
+        false => format!("rsc='{}'", reference(config, &location.rsc)),
+    };
+    let head = format!("id='{id}' {rsc}{}", discovery.unwrap_or_default());
     if !location.is_rule {
         return format!("<rsc_location {head}{role} node='{node}' score='{score}'/>");
     }

@@ -62,6 +62,17 @@ fn unfencing(truth: &Truth, member: Member<'_>, call: &Call) -> Option<String> {
 }
 
 fn order(truth: &Truth, member: Member<'_>, call: &Call) -> Option<String> {
+    let lacks = |id: &String| {
+        let mut firsts = member.config.members_of(id).map(Member::id);
+        firsts.any(|first| {
+            !truth.episode.lost.contains(first)
+                && truth.instances_of(first).all(|(_, it)| it.role < Role::Started)
+        })
+    };
+    let mut alternatives = member.alternatives().filter(|_| call.verb == Verb::Start);
+    if let Some(ids) = alternatives.find(|ids| ids.iter().all(lacks)) {
+        return Some(format!("none of {} has completed its start", ids.join(", ")));
+    }
     member.config.orders().iter().find_map(|order| {
         let is_then = member.is_in(&order.then.1) && call.verb == order.then.0;
         let is_reverse = order.is_symmetrical && member.is_in(&order.first.1);

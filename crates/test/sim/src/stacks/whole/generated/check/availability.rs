@@ -117,12 +117,17 @@ fn has_prerequisites(
             let mut firsts = config.members_of(&order.first.1);
             firsts.all(|it| !it.resource.is_clone || serving(it, Role::Started).contains(&node))
         });
+    let has_alternative = member.alternatives().all(|ids| {
+        ids.iter().any(|id| config.members_of(id).all(|it| !serving(it, Role::Started).is_empty()))
+    });
+    let colocations = config.colocations();
+    let mut colocations = colocations.iter().filter(|it| member.is_in(&it.rsc) && it.role <= role);
     is_ordered
         && is_paired
-        && config.colocations().iter().filter(|it| member.is_in(&it.rsc)).all(|it| {
-            let mut primaries = config.members_of(&it.with);
-            primaries
-                .all(|primary| serving(primary, it.with_role).contains(&node) == (it.score > 0))
+        && has_alternative
+        && colocations.all(|it| {
+            let is_here = |primary| placement::has_primary(partition, it, primary, node);
+            config.members_of(&it.with).all(|primary| is_here(primary) == (it.score > 0))
         })
 }
 

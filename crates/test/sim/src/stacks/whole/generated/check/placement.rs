@@ -5,7 +5,7 @@ use pcmk_types::score::INFINITY;
 use sansio::observe::Node;
 
 use super::{Checker, Partition, Violation};
-use crate::stacks::whole::generated::config::{Member, Role};
+use crate::stacks::whole::generated::config::{Colocation, Member, Role};
 
 pub(super) fn check(partition: &Partition<'_>, member: Member<'_>) -> Vec<Violation> {
     let id = member.id();
@@ -22,10 +22,15 @@ pub(super) fn check(partition: &Partition<'_>, member: Member<'_>) -> Vec<Violat
         let lacks_quorum =
             !partition.is_quorate && forbids(member.config.property(&NO_QUORUM_POLICY));
         let is_stale = instance.tuning != member.primitive.tuning;
+        let lacks_alternative = member.alternatives().any(|ids| {
+            let mut firsts = ids.iter().flat_map(|id| member.config.members_of(id));
+            firsts.all(|it| partition.truth.serving(it.id(), Role::Started).is_empty())
+        });
         for (checker, reason) in [
             (Checker::Ban, ban(member, node, role).map(str::to_owned)),
             (Checker::Ban, is_stale.then(|| "with an outdated parameter".into())),
-            (Checker::Colocation, colocation(partition, member, node)),
+            (Checker::Colocation, colocation(partition, member, node, role)),
+            (Checker::Order, lacks_alternative.then(|| "without any of its set".into())),
             (Checker::Ticket, lacks_ticket.then(|| "without its ticket".into())),
             (Checker::QuorumLoss, lacks_quorum.then(|| "without quorum".into())),
         ] {
@@ -62,13 +67,33 @@ pub(super) fn ban(member: Member<'_>, node: Node, role: Role) -> Option<&'static
     reasons.into_iter().find(|(holds, _)| *holds).map(|(_, reason)| reason)
 }
 
-fn colocation(partition: &Partition<'_>, member: Member<'_>, node: Node) -> Option<String> {
+fn colocation(
+    partition: &Partition<'_>,
+    member: Member<'_>,
+    node: Node,
+    role: Role,
+) -> Option<String> {
     let colocations = member.config.colocations();
-    colocations.iter().filter(|it| member.is_in(&it.rsc)).find_map(|it| {
+    colocations.iter().filter(|it| member.is_in(&it.rsc) && it.role <= role).find_map(|it| {
         let primary = member.config.members_of(&it.with).next()?;
-        let is_here = partition.truth.serving(primary.id(), it.with_role).contains(&node);
+        let is_here = has_primary(partition, it, primary, node);
         let word = if is_here { "with" } else { "without" };
-        (is_here != (it.score > 0)).then(|| format!("{word} {}:{:?}", primary.id(), it.with_role))
+        (is_here != (it.score > 0))
+            .then(|| format!("{word} {}:{}", primary.id(), it.with_role_name()))
+    })
+}
+
+/// Whether a node has `primary` in the role that a colocation names.
+pub(super) fn has_primary(
+    partition: &Partition<'_>,
+    colocation: &Colocation,
+    primary: Member<'_>,
+    node: Node,
+) -> bool {
+    partition.truth.instances_of(primary.id()).any(|(at, it)| {
+        at == node
+            && it.serves(colocation.with_role)
+            && !(colocation.is_with_unpromoted && it.role == Role::Promoted)
     })
 }
 

@@ -92,7 +92,7 @@ impl Generator {
         }
     }
 
-    fn location(&mut self, resource: &Resource, limits_probes: bool) {
+    pub(super) fn location(&mut self, resource: &Resource, limits_probes: bool) {
         let score = self.pick(&[-INFINITY, -INFINITY, -50, 100, 100, 200, INFINITY]);
         let mut location = Location::new(&resource.id, self.any_node(), score);
         location.is_rule = self.percent(20);

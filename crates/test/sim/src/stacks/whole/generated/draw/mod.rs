@@ -5,6 +5,7 @@
 
 mod constraints;
 mod resources;
+mod roles;
 mod steps;
 mod tables;
 #[cfg(test)]
@@ -29,19 +30,18 @@ struct Generator {
 }
 
 pub(super) fn case(seed: u64, nodes: u32) -> Case {
-    let mut generator = Generator::with_cluster(seed, nodes);
-    let steps = generator.steps();
-    Case { seed, config: generator.config, site: generator.site, steps }
+    Generator::with_cluster(seed, nodes).with_steps(seed)
 }
 
 /// The same cluster as in [`case`], with steps that have a forecast.
 pub(super) fn forecast_case(seed: u64, nodes: u32) -> Case {
-    let mut generator = Generator::with_cluster(seed, nodes);
-    let steps = generator.predictable_steps();
-    let traits = &mut generator.site.traits;
-    traits.retain(|it| !matches!(it, Trait::BootsInto(_) | Trait::UpstreamPeer(_)));
-    traits.insert(Trait::Forecast);
-    Case { seed, config: generator.config, site: generator.site, steps }
+    Generator::with_cluster(seed, nodes).with_forecasts(seed)
+}
+
+/// A cluster with the kinds of constraint that [`case`] lacks. Every fifth seed has forecasts.
+pub(super) fn constraints_case(seed: u64, nodes: u32) -> Case {
+    let generator = Generator::with_roles(seed, nodes);
+    if seed.is_multiple_of(5) { generator.with_forecasts(seed) } else { generator.with_steps(seed) }
 }
 
 /// The number of cluster nodes. Most clusters are small, because those run and shrink quickly.
@@ -52,10 +52,27 @@ pub(super) fn node_count(seed: u64) -> u32 {
 }
 
 impl Generator {
-    fn with_cluster(seed: u64, nodes: u32) -> Self {
+    fn new(seed: u64) -> Self {
         let mut rng = Rng::new(seed).fork(2);
         let focus = usize::try_from(rng.below(1 << 16)).expect("it is small");
-        let mut generator = Self { rng, config: Config::default(), site: Site::default(), focus };
+        Self { rng, config: Config::default(), site: Site::default(), focus }
+    }
+
+    fn with_steps(mut self, seed: u64) -> Case {
+        let steps = self.steps();
+        Case { seed, config: self.config, site: self.site, steps }
+    }
+
+    fn with_forecasts(mut self, seed: u64) -> Case {
+        let steps = self.predictable_steps();
+        let traits = &mut self.site.traits;
+        traits.retain(|it| !matches!(it, Trait::BootsInto(_) | Trait::UpstreamPeer(_)));
+        traits.insert(Trait::Forecast);
+        Case { seed, config: self.config, site: self.site, steps }
+    }
+
+    fn with_cluster(seed: u64, nodes: u32) -> Self {
+        let mut generator = Self::new(seed);
         generator.nodes(nodes);
         generator.properties();
         generator.fencing();

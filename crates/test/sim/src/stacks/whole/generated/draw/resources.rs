@@ -72,6 +72,13 @@ impl Generator {
         }
     }
 
+    /// A palette of which at least half the resources are promotable.
+    pub(super) fn promotable_palette(&mut self) -> Palette {
+        let mut palette = self.palette();
+        palette.kinds.extend(vec![Kind::Promotable; palette.kinds.len()]);
+        palette
+    }
+
     pub(super) fn resource(&mut self, palette: &Palette, id: &str) -> Resource {
         let kind = self.pick(&palette.kinds);
         let mut resource = match kind {
