@@ -35,6 +35,7 @@ pub(crate) fn may_be_needed(cluster: &Cluster) -> bool {
     cluster.verdict.is_planned
         && (constraints.is_some_and(|it| it.child("rsc_order").is_some())
             || cluster.options.placement != PlacementStrategy::Default
+            || !cluster.quorate
             || cluster.resources.iter().any(|it| {
                 it.partial_target.is_some() || it.running_on.len() > 1 && it.children.is_empty()
             }))
@@ -158,9 +159,10 @@ impl Plan {
                     && (action.task == Task::Start && self[rsc].running_on.is_empty()
                         || action.task == Task::Promote && self[rsc].role != Role::Promoted)
             });
-            // [SCHED-66] Such a resource keeps running, and may need monitors.
+            // [SCHED-21] [SCHED-66] Such a resource keeps its role, and may need monitors.
             let keeps_running = action.rsc.is_some_and(|rsc| {
-                action.task == Task::Stop
+                (action.task == Task::Stop
+                    || action.task == Task::Promote && self[rsc].role != Role::Promoted)
                     && self[rsc].children.is_empty()
                     && self[rsc].def.ops.iter().any(|op| op.interval_ms > 0)
             });

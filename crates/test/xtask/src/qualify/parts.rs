@@ -20,6 +20,7 @@ const SEEDS: &[(&str, u64)] = &[
     ("forecasts", 6_000),
     ("migrations", 4_000),
     ("switchovers", 4_000),
+    ("constraints", 4_000),
 ];
 
 const FUZZ_PREFIX: &str = "fuzz-";

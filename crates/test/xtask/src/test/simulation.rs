@@ -30,6 +30,7 @@ const CAMPAIGNS: &[(&str, Option<&str>)] = &[
     ("--stack forecasts --seeds 30", None),
     ("--stack migrations --seeds 50", None),
     ("--stack switchovers --seeds 50", None),
+    ("--stack constraints --seeds 30", None),
     ("--stack remote --seeds 10", None),
     ("--stack fencer --mutants", None),
     ("--stack sweep --mutants", None),

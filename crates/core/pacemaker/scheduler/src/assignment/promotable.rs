@@ -147,10 +147,17 @@ impl Assigner<'_> {
         for (_, entry) in self.cluster[clone].allowed.iter_mut() {
             entry.count = 0;
         }
-        for instance in self.cluster[clone].children.clone() {
-            self.set_instance_priority(instance, clone);
-        }
+        let mut discouraged = self.cluster[clone].children.clone();
+        discouraged.retain(|instance| self.set_instance_priority(*instance, clone));
+        // [SCHED-90] Such an instance is the last choice. A bundle's replica competes with the others.
+        let (replicas, last_choices): (Vec<_>, Vec<_>) =
+            discouraged.into_iter().partition(|instance| self.cluster.is_bundled(*instance));
+        replicas.into_iter().for_each(|replica| self.keep_eligible(replica));
         self.sort_promotable(clone);
+        for instance in last_choices {
+            self.keep_eligible(instance);
+            self.set_sort_index(instance, clone);
+        }
         self.assign_promotion_prerequisites(clone);
         let mut promoted = 0;
         let mut candidates = self.promotion_candidates(clone);
@@ -167,11 +174,14 @@ impl Assigner<'_> {
     }
 
     /// Computes an instance's promotion priority from its score, locations and colocations.
-    fn set_instance_priority(&mut self, instance: RscIdx, clone: RscIdx) {
+    /// Returns whether only optional colocations have made it negative, in an input from the planner.
+    fn set_instance_priority(&mut self, instance: RscIdx, clone: RscIdx) -> bool {
         if self.cluster.state(instance, true) == Role::Started {
             self.mark_unpromoted(instance);
         }
-        let Some(chosen) = self.cluster.location(instance, LocationKind::Assigned) else { return };
+        let Some(chosen) = self.cluster.location(instance, LocationKind::Assigned) else {
+            return false;
+        };
         let next_role = self.cluster.state(instance, false);
         match next_role {
             Role::Started | Role::Unknown => {
@@ -185,23 +195,30 @@ impl Assigner<'_> {
         for owner in [instance, clone] {
             self.apply_promoted_locations(instance, owner, chosen);
         }
-        // [SCHED-90] An optional colocation only ranks the replicas of a bundle.
-        let stays_eligible = self.cluster[instance].priority >= 0
-            && self.cluster.is_bundled(instance)
-            && self.cluster.verdict.is_planned;
+        let stays_eligible =
+            self.cluster[instance].priority >= 0 && self.cluster.verdict.is_planned;
+        let mut is_forbidden = false;
         for index in self.this_with(instance) {
             let primary = self.colocations[index].primary;
-            self.apply_colocation(instance, primary, index);
+            is_forbidden |= self.apply_colocation(instance, primary, index) <= -INFINITY;
             self.because_of_colocation(index);
             self.cluster.record_score_changes_recursive(instance);
         }
         let resource = &mut self.cluster[instance];
-        if stays_eligible && resource.priority > -INFINITY {
-            resource.priority = resource.priority.max(0);
-        }
         resource.sort_index = resource.priority;
         if next_role == Role::Promoted {
             resource.sort_index = INFINITY;
+        }
+        stays_eligible && !is_forbidden && (1 - INFINITY..0).contains(&resource.priority)
+    }
+
+    /// Raises a negative promotion priority to 0, also that of a group's members.
+    fn keep_eligible(&mut self, rsc: RscIdx) {
+        let resource = &mut self.cluster[rsc];
+        resource.priority = resource.priority.max(0);
+        resource.sort_index = resource.sort_index.max(0);
+        for child in resource.children.clone() {
+            self.keep_eligible(child);
         }
     }
 

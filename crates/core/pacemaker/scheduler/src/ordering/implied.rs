@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 
 use pcmk_types::Task;
 use pcmk_types::score::INFINITY;
-use sched_model::{ActionIdx, Cluster, Role, RscFlags, RscIdx};
+use sched_model::{ActionFlags, ActionIdx, Cluster, ResourceKind, Role, RscFlags, RscIdx};
 
 use super::order_unless_loop;
-use super::roles::resource_and_role;
+use super::roles::{primitives_in_role, resource_and_role};
 use crate::common::graph_filter::belongs_in_graph;
 use crate::common::resources::{lineage, primitives};
 use crate::constraints::{ColocationLists, Colocations, Orderings};
@@ -29,6 +29,39 @@ pub(super) fn order_after_failed_demotions(cluster: &mut Cluster, orderings: &Or
         for stop in graph_actions(cluster, rsc, &Task::Stop) {
             waiting.iter().for_each(|then| order_unless_loop(cluster, stop, *then));
         }
+    }
+}
+
+/// [SCHED-109] Makes a prerequisite that lacks its role wait until its dependents have left theirs.
+/// Once it has the role, nothing shows that they are from before, so an abort would end their restart.
+pub(super) fn order_returns_after_dependents(cluster: &mut Cluster, orderings: &Orderings) {
+    let reversed = orderings.iter().filter(|order| order.is_dependency);
+    for ((dependent, role), (prerequisite, needed)) in
+        reversed.filter_map(|it| resource_and_role(&it.first).zip(resource_and_role(&it.then)))
+    {
+        let enters = if needed == Role::Promoted { Task::Promote } else { Task::Start };
+        let returns = graph_actions(cluster, prerequisite, &enters);
+        if returns.is_empty() || has_role(cluster, prerequisite, needed) {
+            continue;
+        }
+        let leaves = if role == Role::Promoted { Task::Demote } else { Task::Stop };
+        for rsc in primitives_in_role(cluster, dependent, role) {
+            let mut firsts = graph_actions(cluster, rsc, &leaves);
+            firsts.retain(|idx| !cluster.actions[*idx].is(ActionFlags::PSEUDO));
+            for first in firsts {
+                returns.iter().for_each(|then| order_unless_loop(cluster, first, *then));
+            }
+        }
+    }
+}
+
+/// Whether all members of a group, or any instance of another collective, currently have a role.
+fn has_role(cluster: &Cluster, rsc: RscIdx, role: Role) -> bool {
+    let mut children = cluster[rsc].children.iter().map(|child| has_role(cluster, *child, role));
+    match cluster[rsc].kind() {
+        ResourceKind::Group => children.all(|it| it),
+        ResourceKind::Clone => children.any(|it| it),
+        _ => !primitives_in_role(cluster, rsc, role).is_empty(),
     }
 }
 

@@ -39,7 +39,9 @@ use self::collective::optional_instance_starts;
 use self::demotion::require_promotions_after_restarts;
 use self::dependents::{interrupt_dependents, skip_unreachable_dependents};
 use self::holds::{HeldActions, apply_holds, name_missing_probes};
-use self::implied::{order_after_failed_demotions, order_dependents_after_unfencing};
+use self::implied::{
+    order_after_failed_demotions, order_dependents_after_unfencing, order_returns_after_dependents,
+};
 use self::inputs::TrackedInputs;
 use self::invalid::disable_invalid_orderings;
 use self::members::MemberTallies;
@@ -125,6 +127,7 @@ pub(crate) fn apply_orderings(
     order_after_claim_probes(orderer.cluster, claim_probes);
     if orderer.cluster.verdict.is_planned {
         order_after_failed_demotions(orderer.cluster, orderings);
+        order_returns_after_dependents(orderer.cluster, orderings);
         order_dependents_after_unfencing(orderer.cluster, colocations);
         order_probes_after_removed(orderer.cluster);
         order_moves_after_fencing(orderer.cluster, colocations, may_stay);

@@ -50,3 +50,25 @@ fn a_clone_avoids_every_replica_of_a_bundle() {
     starts.retain(|it| it.starts_with('c') && !it.starts_with("cs") && it.contains("_start_0"));
     assert_eq!(starts.len(), 1, "{starts:?}");
 }
+
+/// [SCHED-90]
+#[test]
+fn an_optional_anti_colocation_makes_an_instance_the_last_choice_for_promotion() {
+    let promotions = |primary: &str, score: &str, status| {
+        let apart = apart("dbs", primary, score).replace("/>", " rsc-role='Promoted'/>");
+        let promotable = [("promotable", "true")];
+        let small = without_probes(2)
+            .resource(&collective("clone", "dbs", &promotable, &primitive("db", &[], "")))
+            .resource(&collective("clone", "cs", &[], &primitive("c", &[], "")))
+            .primitive("batch", &[], "")
+            .constraint(&location("batch", "two", "INFINITY"))
+            .constraint(&apart)
+            .attribute(0, "master-db", "5")
+            .attribute(1, "master-db", "10");
+        let mut actions = small.status(status).actions();
+        actions.retain(|it| it.starts_with("db") && it.contains("_promote_0 "));
+        actions.iter().filter_map(|it| it.split(' ').nth(1)).collect::<String>()
+    };
+    assert_eq!([promotions("cs", "-100", ""), promotions("cs", "-100", PLANNED)], ["", "two"]);
+    assert_eq!(promotions("batch", "-100", PLANNED), "one");
+}

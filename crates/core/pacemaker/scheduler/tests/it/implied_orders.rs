@@ -198,3 +198,21 @@ fn an_unfencing_that_restarts_an_instance_restarts_the_dependents_of_its_clone()
         .status(PLANNED);
     assert_sequence(&small, &["db_stop_0", "mount_stop_0", "mount_start_0", "db_start_0"]);
 }
+
+/// [SCHED-109]
+#[test]
+fn a_stopped_prerequisite_starts_after_the_stop_of_its_running_dependent() {
+    let waits = |planner| {
+        let members = primitive("fs", &[], "") + &primitive("app", &[], "");
+        let small = without_probes(1)
+            .primitive("disk", &[], "")
+            .resource(&collective("group", "apps", &[], &members))
+            .constraint("<rsc_order id='o' first='disk' then='apps'/>")
+            .ran(0, "fs", "start", 0)
+            .ran(0, "app", "start", 0)
+            .status(planner);
+        assert_sequence(&small, &["disk_start_0", "fs_start_0"]);
+        is_sequence(&small, &["fs_stop_0", "disk_start_0"])
+    };
+    assert_eq!([waits(""), waits(PLANNED)], [false, true]);
+}

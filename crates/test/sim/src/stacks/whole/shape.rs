@@ -40,6 +40,8 @@ pub enum Part {
     Ticket(&'static str),
     /// A resource with `allow-migrate`.
     Migrating,
+    /// No resource, but a rule that makes the main one prefer node 2 during the faults.
+    Window,
 }
 
 /// The ID of the only ticket.
@@ -96,11 +98,14 @@ impl Shape {
         let policies = ["stop", "fence", "freeze"];
         let ticket = Part::Ticket(rng.pick(&policies).copied().unwrap_or("stop"));
         let parts = [Part::Group, Part::Clone, Part::Promotable, ticket, Part::Migrating];
+        let mut parts: Vec<_> = parts.into_iter().filter(|_| rng.chance(300)).collect();
+        // A copy of the generator leaves the other draws of a seed unchanged.
+        parts.extend(rng.clone().fork(1).chance(100).then_some(Part::Window));
         Self {
             level,
             limits,
             options: options.into_iter().map(|(name, value)| (name.into(), value.into())).collect(),
-            parts: parts.into_iter().filter(|_| rng.chance(300)).collect(),
+            parts,
             either: nodes == 2 && rng.chance(700),
             nodes,
             is_sticky: false,
@@ -169,6 +174,7 @@ impl Shape {
                 }
                 Part::Ticket(_) => vec!["shop".into()],
                 Part::Migrating => vec!["vm".into()],
+                Part::Window => Vec::new(),
             });
         }
         all
@@ -221,6 +227,7 @@ impl Part {
             }
             Self::Ticket(_) => dummy("shop"),
             Self::Migrating => primitive("vm", "Dummy", "allow-migrate", &monitor("vm", 10, "")),
+            Self::Window => String::new(),
         }
     }
 
@@ -247,6 +254,12 @@ impl Part {
                 "<rsc_ticket id=\"licence\" rsc=\"shop\" ticket=\"{TICKET}\" loss-policy=\"{policy}\"/>"
             ),
             Self::Migrating => String::new(),
+            Self::Window => format!(
+                "<rsc_location id=\"window\" rsc=\"{rsc}\"><rule id=\"window-rule\" score=\"200\">\
+                 <expression id=\"window-node\" attribute=\"#uname\" operation=\"eq\" value=\"n2\"/>\
+                 <date_expression id=\"window-date\" operation=\"in_range\" \
+                 start=\"2026-01-01 00:00:15Z\" end=\"2026-01-01 00:00:30Z\"/></rule></rsc_location>"
+            ),
         }
     }
 }

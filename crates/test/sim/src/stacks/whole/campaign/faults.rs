@@ -28,7 +28,7 @@ pub(super) fn for_shape(shape: &Shape) -> Vec<DrawFault> {
     let own = shape.parts.iter().filter_map(|part| match part {
         Part::Ticket(_) => Some(ticket as DrawFault),
         Part::Migrating => Some(migrate),
-        Part::Group | Part::Clone | Part::Promotable => None,
+        Part::Group | Part::Clone | Part::Promotable | Part::Window => None,
     });
     RANDOM_FAULTS.iter().chain(races::ALL).copied().chain(own).collect()
 }
@@ -41,7 +41,7 @@ pub(super) fn add_sparse_faults(maker: &mut FaultGenerator, shape: &Shape) {
         match part {
             Part::Promotable => targeted.extend([races::dc_dies_in_a_demotion as DrawFault; 6]),
             Part::Migrating => targeted.extend([migrate as DrawFault; 3]),
-            Part::Group | Part::Clone | Part::Ticket(_) => {}
+            Part::Group | Part::Clone | Part::Ticket(_) | Part::Window => {}
         }
     }
     maker.length = 50 * SECOND;

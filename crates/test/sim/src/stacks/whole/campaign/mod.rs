@@ -287,7 +287,7 @@ const FAULTS: &[&str] = &[
     "order: ticket",
 ];
 
-/// Timers that no plan reaches: no node has sbd or is remote, no rule has a date, actions complete
+/// Timers that no plan reaches: no node has sbd or is remote, actions complete
 /// before the controller's own timeout, and a controller exits when it loses Corosync.
 const UNREACHABLE: &[(&str, &str)] = &[
     (CONTROLLER, "exit"),
@@ -296,7 +296,6 @@ const UNREACHABLE: &[(&str, &str)] = &[
     (CONTROLLER, "names"),
     (CONTROLLER, "remote-check"),
     (CONTROLLER, "resend"),
-    (CONTROLLER, "rule"),
     (CONTROLLER, "stuck"),
     (CONTROLLER, "watch"),
     (CONTROLLER, "watchdog"),
