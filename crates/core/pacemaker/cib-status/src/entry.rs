@@ -15,6 +15,8 @@ use crate::{History, NodeState, Record, Times};
 pub const RECORDED_TIME: &str = "recorded-rc-change";
 /// [CLAIM-17] On a failed stop: whether the instance may still be promoted.
 pub const MAY_BE_PROMOTED: &str = "may-be-promoted";
+/// [LRM-19] On a demotion: the call ID of a failure that was recovered before it.
+pub const RECOVERED_CALL: &str = "recovered-call-id";
 const CLAIM_ORIGIN: &str = "claim";
 const REFRESHED_CLAIM_ORIGIN: &str = "refreshed_claim";
 /// [CLAIM-18] The attribute in which a request for a refresh lists the deleted resources.

@@ -12,7 +12,9 @@ mod record;
 mod verdict;
 
 pub use edit::{add, set};
-pub use entry::{ClaimEntry, Entry, MAY_BE_PROMOTED, RECORDED_TIME, REMOVED_RESOURCES};
+pub use entry::{
+    ClaimEntry, Entry, MAY_BE_PROMOTED, RECORDED_TIME, RECOVERED_CALL, REMOVED_RESOURCES,
+};
 pub use history::{EXPECTED_ARRIVAL, History, MIGRATING_TO, OwedNotification};
 pub use node::{
     NodeState, UNFENCED, UNFENCING_FAILED, cluster_nodes, histories, nodes, remote_address,

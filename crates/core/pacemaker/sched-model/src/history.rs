@@ -99,6 +99,12 @@ impl HistoryEntry {
         is_candidate.then(|| cib_status::Entry(self.element.get()).claim())?
     }
 
+    /// [LRM-19] Whether the node has recorded that `failure` was recovered before this action.
+    pub(crate) fn follows_recovery_of(&self, failure: &Self) -> bool {
+        let recovered = self.element.get().attr(cib_status::RECOVERED_CALL);
+        recovered.is_some_and(|call_id| Some(call_id) == failure.call_id_text())
+    }
+
     /// The time to show for this entry. The planner may have advanced
     /// [`HistoryEntry::last_change`].
     pub fn recorded_change(&self) -> Option<i64> {

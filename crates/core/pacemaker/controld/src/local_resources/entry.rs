@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 
 use agents::{Metadata, Parameter, Uniqueness};
-use cib_status::{MAY_BE_PROMOTED, Record, Times};
+use cib_status::{MAY_BE_PROMOTED, RECOVERED_CALL, Record, Times};
 use ha_xml::{Escaping, NodeId};
 use pcmk_proto::xml::XmlBuilder;
 use pcmk_types::key::{
@@ -134,6 +134,9 @@ impl EntryWriter<'_> {
         let is_of_promotable = op.meta("promoted_max").is_some();
         if *task == Task::Stop && is_of_promotable && op.status.is_some() && op.exit != ocf::OK {
             xml.set_on(entry, MAY_BE_PROMOTED, &self.is_promoted.to_string());
+        }
+        if let Some(call_id) = op.recovered_call {
+            xml.set_on(entry, RECOVERED_CALL, &call_id.to_string());
         }
         entry
     }

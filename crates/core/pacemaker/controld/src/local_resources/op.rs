@@ -102,6 +102,8 @@ pub(crate) struct Op {
     pub(crate) is_deleted: bool,
     /// The action is a successful reload of a promoted instance.
     pub(crate) keeps_promotion: bool,
+    /// [LRM-19] For a demotion, the call ID of a failure that was recovered before it.
+    pub(crate) recovered_call: Option<i32>,
 }
 
 impl Op {
@@ -174,6 +176,7 @@ impl Op {
             queue_ms: result.queue_ms,
             is_deleted: result.is_deleted,
             keeps_promotion: false,
+            recovered_call: None,
         })
     }
 

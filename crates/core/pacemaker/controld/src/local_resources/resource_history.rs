@@ -12,6 +12,8 @@ pub(crate) struct ResourceHistory {
     pub(crate) agent: Agent,
     /// The last action that failed.
     pub(crate) failed: Option<Op>,
+    /// Whether a start, a promotion or the same monitor has succeeded since `failed`.
+    pub(crate) has_recovered: bool,
     /// The last non-recurring action, even if it failed. A failed action may have changed the
     /// resource, so it stays here when its failure is cleared.
     pub(crate) last: Option<Op>,
@@ -47,13 +49,23 @@ impl ResourceHistory {
             && !mutant::active("LRM-15/remove")
     }
 
+    /// [LRM-19] The call ID of the last failure, if the resource has recovered from it.
+    pub(crate) fn recovered_call(&self) -> Option<i32> {
+        let failure = self.failed.as_ref().filter(|it| !(it.is_probe() && found_active(it)));
+        failure.filter(|_| self.has_recovered).map(|it| it.call_id)
+    }
+
     pub(crate) fn update(&mut self, op: &Op) {
         self.last_call = op.call_id;
         if op.is_cancelled() && op.interval_ms > 0 {
             return self.drop_recurring(op);
         }
         if op.has_failed() {
-            self.failed = Some(op.clone());
+            (self.failed, self.has_recovered) = (Some(op.clone()), false);
+        } else if op.status == Some(ExecStatus::Done) {
+            let is_repeated = |failed: &Op| op.interval_ms > 0 && failed.op_key() == op.op_key();
+            self.has_recovered |= matches!(op.action, Task::Start | Task::Promote)
+                || self.failed.as_ref().is_some_and(is_repeated);
         }
         if op.interval_ms == 0 && !op.is_cancelled() {
             self.last = Some(op.clone());

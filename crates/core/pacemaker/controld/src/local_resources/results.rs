@@ -45,18 +45,28 @@ impl LocalResources {
         self.conclude_probe(&mut op);
         self.distrust_probe(&mut op);
         self.translate_status(&mut op);
-        op.keeps_promotion = self.history.get(&op.rsc).is_some_and(|it| it.keeps_promotion(&op));
         let agent = self.registered_agent(&op.rsc).cloned().or(agent);
         if !op.is_cancelled() && self.awaits_metadata(&op, agent.as_ref()) {
             return self.deferred_results.push(DeferredResult { op, agent, active });
         }
         // The results of one resource must be written in order.
         self.flush_deferred(now, |earlier| earlier.op.rsc == op.rsc);
-        self.finish_result(now, &op, agent, active);
+        self.finish_result(now, op, agent, active);
     }
 
     /// Records and reports a result that no longer waits for metadata.
-    fn finish_result(&mut self, now: Now, op: &Op, agent: Option<Agent>, active: Option<ActiveOp>) {
+    fn finish_result(
+        &mut self,
+        now: Now,
+        mut op: Op,
+        agent: Option<Agent>,
+        active: Option<ActiveOp>,
+    ) {
+        if let Some(history) = self.history.get(&op.rsc) {
+            op.keeps_promotion = history.keeps_promotion(&op);
+            op.recovered_call = history.recovered_call().filter(|_| op.action == Task::Demote);
+        }
+        let op = &op;
         let at = (op.rsc.clone(), op.call_id);
         let active = active.or_else(|| self.active.get(&at).cloned());
         let needs_reply = if op.is_cancelled() {
@@ -252,7 +262,7 @@ impl LocalResources {
         self.deferred_results = waiting;
         let ready: Vec<DeferredResult> = ready;
         for DeferredResult { op, agent, active } in ready {
-            self.finish_result(now, &op, agent, active);
+            self.finish_result(now, op, agent, active);
         }
     }
 }

@@ -315,7 +315,12 @@ impl Cluster {
             Task::Start | Task::MigrateFrom => (Role::Started, true),
             Task::Stop => (Role::Stopped, true),
             Task::Promote => (Role::Promoted, true),
-            Task::Demote => (Role::Unpromoted, on_fail == OnFail::Demote),
+            Task::Demote => {
+                let entry = &self.histories[op.entry];
+                let is_recovered =
+                    last_failure.is_some_and(|it| entry.follows_recovery_of(&self.histories[it]));
+                (Role::Unpromoted, on_fail == OnFail::Demote || is_recovered)
+            }
             Task::MigrateTo => {
                 self.unpack_migrate_to_success(op);
                 return false;

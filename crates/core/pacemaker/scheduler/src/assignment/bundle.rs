@@ -155,7 +155,7 @@ impl Assigner<'_> {
             .filter_map(|replica| self.cluster.location(replica.container, LocationKind::Assigned))
             .map(|node| (node, 0))
             .collect();
-        self.intersect_nodes(dependent, &hosts, false);
+        self.intersect_nodes(dependent, &hosts, index, false);
         self.because_of_colocation(index);
         self.cluster.record_score_changes(dependent);
         0

@@ -149,7 +149,7 @@ impl Assigner<'_> {
                 .filter_map(|instance| self.cluster.location(*instance, LocationKind::Assigned))
                 .map(|node| (node, 0))
                 .collect();
-            self.intersect_nodes(dependent, &nodes, false);
+            self.intersect_nodes(dependent, &nodes, index, false);
             self.because_of_colocation(index);
             self.cluster.record_score_changes(dependent);
             return self.forbid_promotion_without(dependent, &nodes, &colocation);

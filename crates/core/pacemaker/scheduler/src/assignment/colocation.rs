@@ -508,18 +508,30 @@ impl Assigner<'_> {
     }
 
     /// Bans a dependent from all nodes except `primary_nodes`. With `merge`, their scores are
-    /// added.
+    /// added. [SCHED-110] A node that shares the colocation's attribute with one of them stays allowed.
     pub(super) fn intersect_nodes(
         &mut self,
         dependent: RscIdx,
         primary_nodes: &[(NodeIdx, i32)],
+        index: ColocationIdx,
         merge: bool,
     ) {
+        let colocation = &self.colocations[index];
+        let value = |node, rsc| self.colocation_attr(node, &colocation.attribute, rsc);
+        let mut equivalent = match self.cluster.verdict.is_planned && !colocation.is_by_node() {
+            true => self.cluster[dependent].allowed.nodes(),
+            false => Vec::new(),
+        };
+        equivalent.retain(|node| {
+            let own = value(*node, dependent);
+            let mut others = primary_nodes.iter().map(|(it, _)| value(*it, colocation.primary));
+            own.is_some() && others.any(|other| same_attr_value(own, other))
+        });
         for (node, entry) in self.cluster[dependent].allowed.iter_mut() {
             match primary_nodes.iter().find(|(other, _)| *other == node) {
-                None => entry.score = -INFINITY,
+                None if !equivalent.contains(&node) => entry.score = -INFINITY,
                 Some((_, score)) if merge => entry.score = add_scores(entry.score, *score),
-                Some(_) => {}
+                _ => {}
             }
         }
     }

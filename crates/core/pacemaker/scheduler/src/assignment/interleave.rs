@@ -19,9 +19,10 @@ use crate::exclusions::is_promotion_pinned;
 impl Assigner<'_> {
     /// [SCHED-22] The instances in the order in which they are offered the promoted role. Those
     /// that an interleaved order will keep from running come last. [SCHED-52] Of the others, those
-    /// with a pinned promotion come first.
+    /// with a pinned promotion come first, and [SCHED-111] those that hinder a dependent last.
     pub(super) fn promotion_candidates(&self, clone: RscIdx) -> Vec<RscIdx> {
         let mut instances = self.cluster[clone].children.clone();
+        instances.sort_by_cached_key(|instance| self.hinders_dependent(clone, *instance));
         for pins in [&self.exclusions.pins, &self.exclusions.kept_promotions] {
             instances.sort_by_key(|instance| !is_promotion_pinned(self.cluster, pins, *instance));
         }

@@ -17,6 +17,7 @@ mod later_members;
 mod neutral;
 pub(crate) mod primitive;
 mod promotable;
+mod role_colocations;
 mod utilization;
 mod walks;
 
@@ -78,6 +79,8 @@ struct Assigner<'a> {
     has_rolled_back: bool,
     /// The scores of promotable instances before their colocations were applied (SCHED-95).
     own_scores: BTreeMap<RscIdx, NodeTable>,
+    /// The instances that a colocation forbids to be unpromoted on their nodes (SCHED-90).
+    only_promotable: BTreeMap<RscIdx, ColocationIdx>,
 }
 
 impl<'a> Assigner<'a> {
@@ -102,6 +105,7 @@ impl<'a> Assigner<'a> {
             chains: ChainSums::default(),
             has_rolled_back: false,
             own_scores: BTreeMap::new(),
+            only_promotable: BTreeMap::new(),
         }
     }
 

@@ -166,6 +166,7 @@ impl Assigner<'_> {
             let least = promoted + i32::from(is_stuck_promoted(self.cluster, instance));
             self.set_instance_role(instance, &mut promoted);
             promoted = promoted.max(least);
+            self.stop_if_only_promotable(instance);
         }
         self.cluster.reports.info("pcmk__set_instance_roles", || {
             let max = self.cluster[clone].as_clone().map_or(0, |data| data.promoted_max);
@@ -195,31 +196,13 @@ impl Assigner<'_> {
         for owner in [instance, clone] {
             self.apply_promoted_locations(instance, owner, chosen);
         }
-        let stays_eligible =
-            self.cluster[instance].priority >= 0 && self.cluster.verdict.is_planned;
-        let mut is_forbidden = false;
-        for index in self.this_with(instance) {
-            let primary = self.colocations[index].primary;
-            is_forbidden |= self.apply_colocation(instance, primary, index) <= -INFINITY;
-            self.because_of_colocation(index);
-            self.cluster.record_score_changes_recursive(instance);
-        }
+        let is_discouraged = self.apply_role_colocations(instance);
         let resource = &mut self.cluster[instance];
         resource.sort_index = resource.priority;
         if next_role == Role::Promoted {
             resource.sort_index = INFINITY;
         }
-        stays_eligible && !is_forbidden && (1 - INFINITY..0).contains(&resource.priority)
-    }
-
-    /// Raises a negative promotion priority to 0, also that of a group's members.
-    fn keep_eligible(&mut self, rsc: RscIdx) {
-        let resource = &mut self.cluster[rsc];
-        resource.priority = resource.priority.max(0);
-        resource.sort_index = resource.sort_index.max(0);
-        for child in resource.children.clone() {
-            self.keep_eligible(child);
-        }
+        is_discouraged
     }
 
     /// Changes the current role of a resource and its children from `Started` to `Unpromoted`,
@@ -436,7 +419,7 @@ impl Assigner<'_> {
         }
         if score >= INFINITY && (dependent_role != Role::Promoted || primary_role != Role::Promoted)
         {
-            self.intersect_nodes(dependent, &affected, true);
+            self.intersect_nodes(dependent, &affected, index, true);
             self.because_of_colocation(index);
             self.cluster.record_score_changes(dependent);
         }

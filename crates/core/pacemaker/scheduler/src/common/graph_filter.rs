@@ -13,7 +13,7 @@ const ORDER_ONLY: OrderingFlags = OrderingFlags::ORDERED
 
 /// [SCHED-29] Whether an edge comes only from a `Serialize` ordering, which keeps two actions from
 /// overlapping but requires neither.
-fn is_only_serialized(relation: OrderingFlags, first_task: &Task) -> bool {
+pub(crate) fn is_only_serialized(relation: OrderingFlags, first_task: &Task) -> bool {
     relation.difference(ORDER_ONLY) == OrderingFlags::SERIALIZE
         && !mutant::active("SCHED-29/remove")
         && !(mutant::active("SCHED-29/weaken") && *first_task == Task::Start)

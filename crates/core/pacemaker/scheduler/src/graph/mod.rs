@@ -6,6 +6,7 @@ mod loops;
 mod remote_notifications;
 mod unreachable;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use pcmk_types::Task;
@@ -52,6 +53,7 @@ pub(crate) fn create_graph(
         tallies,
         notifications,
         claim_probes,
+        owed: BTreeSet::new(),
         graph,
         drafts: Vec::new(),
         strings: StringPool::default(),
@@ -66,6 +68,8 @@ struct GraphBuilder<'a> {
     tallies: &'a mut MemberTallies,
     notifications: &'a Notifications,
     claim_probes: &'a [ActionIdx],
+    /// The pseudo-actions of the owed notifications, which run although no instance acts.
+    owed: BTreeSet<ActionIdx>,
     graph: Graph,
     /// One for each synapse of `graph`, in the same order.
     drafts: Vec<SynapseDraft>,
@@ -76,7 +80,7 @@ struct GraphBuilder<'a> {
 impl GraphBuilder<'_> {
     fn build(&mut self) {
         self.notifications.require_stop_notifications(self.cluster);
-        self.notifications.send_owed_notifications(self.cluster, self.claim_probes);
+        self.owed = self.notifications.send_owed_notifications(self.cluster, self.claim_probes);
         for rsc in self.cluster.top_level.clone() {
             self.add_resource(rsc);
         }
@@ -151,7 +155,9 @@ impl GraphBuilder<'_> {
     fn add_clone(&mut self, rsc: RscIdx) {
         for action in self.cluster[rsc].actions.iter().rev().copied().collect::<Vec<_>>() {
             // This updates the pseudo-action's flags from the instances.
-            action_flags(self.cluster, self.tallies, rsc, action, None);
+            if !self.owed.contains(&action) {
+                action_flags(self.cluster, self.tallies, rsc, action, None);
+            }
         }
         self.notifications.create_notifications(self.cluster, rsc);
         for child in self.cluster[rsc].children.clone() {

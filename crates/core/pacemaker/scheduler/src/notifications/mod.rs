@@ -8,7 +8,7 @@ mod delivery;
 mod environment;
 mod owed;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use pcmk_types::Task;
 use pcmk_types::key::notify_key;
@@ -139,12 +139,13 @@ impl Notifications {
     }
 
     /// [CLAIM-10] Schedules the post-notifications that an interrupted transition did not send,
-    /// unless this transition notifies the instances of the same task anyway.
+    /// unless this transition notifies the instances of the same task anyway. Returns their pseudo-actions.
     pub(crate) fn send_owed_notifications(
         &self,
         cluster: &mut Cluster,
         claim_probes: &[ActionIdx],
-    ) {
+    ) -> BTreeSet<ActionIdx> {
+        let mut pseudo_actions = BTreeSet::new();
         for (&clone, events) in &self.by_clone {
             for events in events.all() {
                 let (owed, mut env) =
@@ -168,6 +169,7 @@ impl Notifications {
                 );
                 for event in [begin, confirmed] {
                     cluster.actions[event].flags.insert(ActionFlags::RUNNABLE);
+                    pseudo_actions.insert(event);
                 }
                 for (rsc, node) in owed.receivers {
                     post_notify_instance(cluster, rsc, node, events, &env);
@@ -187,6 +189,7 @@ impl Notifications {
                 }
             }
         }
+        pseudo_actions
     }
 
     /// [SCHED-33] Requires the notification pseudo-actions around a stop or demotion that an

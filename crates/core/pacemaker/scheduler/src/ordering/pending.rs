@@ -7,7 +7,10 @@ use pcmk_types::Task;
 use sansio::mutant;
 use sched_model::{ActionFlags, ActionIdx, Cluster, OrderingFlags, RscIdx};
 
-use crate::common::graph_filter::belongs_in_graph;
+use super::implied::graph_actions;
+use super::order_unless_loop;
+use crate::common::graph_filter::{belongs_in_graph, is_only_serialized};
+use crate::common::resources::lineage;
 
 /// Orders the dependents of a group or clone directly after a member's repeated start.
 ///
@@ -26,6 +29,28 @@ pub(super) fn order_after_pending_starts(cluster: &mut Cluster) {
         {
             for dependent in dependents_of_parents(cluster, rsc, start) {
                 cluster.actions.order(start, dependent, OrderingFlags::ORDERED);
+            }
+            if cluster.verdict.is_planned {
+                precede_serialized_starts(cluster, rsc, start);
+            }
+        }
+    }
+}
+
+/// [SCHED-29] Reverses the `Serialize` orders before a start that has begun already.
+fn precede_serialized_starts(cluster: &mut Cluster, rsc: RscIdx, start: ActionIdx) {
+    let owners = lineage(cluster, rsc).filter(|it| *it != rsc);
+    let parents = owners.filter_map(|it| cluster.latest_action(it, &Task::Start, None));
+    for then in Vec::from_iter(parents.chain([start])) {
+        for input in cluster.actions[then].before.clone() {
+            let first = &cluster.actions[input.action];
+            let is_start = is_only_serialized(input.relation, &first.task)
+                && matches!(first.task, Task::Start | Task::Running);
+            let Some(other) = first.rsc.filter(|_| is_start) else { continue };
+            cluster.actions[then].before.retain(|it| it.action != input.action);
+            cluster.actions[input.action].after.retain(|it| it.action != then);
+            for later in graph_actions(cluster, other, &Task::Start) {
+                order_unless_loop(cluster, start, later);
             }
         }
     }

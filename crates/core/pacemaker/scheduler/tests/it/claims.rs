@@ -79,6 +79,23 @@ fn an_owed_notification_waits_for_the_probe_of_a_claim() {
     }
 }
 
+/// [CLAIM-10]
+#[test]
+fn an_owed_post_demote_precedes_the_stop_of_a_prerequisite() {
+    let meta = [("notify", "true"), ("promotable", "true")];
+    let mut history = Document::parse(entry("db", "start", 0).as_bytes()).unwrap();
+    let root = history.root().id();
+    OwedNotification { task: Task::Demote, nodes: "two" }.write(&mut history, root);
+    let small = without_probes(2)
+        .resource(&collective("clone", "dbs", &meta, &primitive("db", &[], "")))
+        .primitive("disk", &[("target-role", "Stopped")], "")
+        .constraint("<rsc_order id='o' first='disk' then='dbs' then-action='promote'/>")
+        .history(0, history.to_text(Form::UNFORMATTED))
+        .ran(1, "db", "demote", 0)
+        .ran(1, "disk", "start", 0);
+    assert_sequence(&small.status(PLANNED), &["db_post_notify_demote_0", "disk_stop_0"]);
+}
+
 #[test]
 fn a_stop_after_an_announced_demotion_is_notified() {
     let meta = [("notify", "true"), ("promotable", "true")];

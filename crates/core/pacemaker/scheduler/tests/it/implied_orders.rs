@@ -216,3 +216,19 @@ fn a_stopped_prerequisite_starts_after_the_stop_of_its_running_dependent() {
     };
     assert_eq!([waits(""), waits(PLANNED)], [false, true]);
 }
+
+/// [SCHED-29]
+#[test]
+fn a_pending_start_precedes_a_start_that_it_is_serialized_with() {
+    let pending = entry("db", "start", 193).replace("op-status=\"0\"", "op-status=\"-1\"");
+    let db = primitive("db", &[], "");
+    for (resource, id) in [(db.clone(), "db"), (collective("group", "dbs", &[], &db), "dbs")] {
+        let small = without_probes(1)
+            .primitive("app", &[], "")
+            .resource(&resource)
+            .constraint(&format!("<rsc_order id='o' first='app' then='{id}' kind='Serialize'/>"))
+            .history(0, pending.clone());
+        assert!(!is_sequence(&small, &["db_start_0", "app_start_0"]));
+        assert_sequence(&small.status(PLANNED), &["db_start_0", "app_start_0"]);
+    }
+}

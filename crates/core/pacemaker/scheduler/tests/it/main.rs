@@ -29,6 +29,7 @@ mod recovery;
 mod recurring;
 mod relations;
 mod revisions;
+mod role_colocations;
 mod roles;
 mod settling;
 mod summaries;

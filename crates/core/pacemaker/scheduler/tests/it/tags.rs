@@ -8,7 +8,8 @@ use crate::planned::{PLANNED, without_probes};
 
 const TAGS: &str = "<tags><tag id='site'><obj_ref id='gone'/><obj_ref id='db'/></tag>\
     <tag id='outer'><obj_ref id='outer'/><obj_ref id='site'/></tag>\
-    <tag id='empty'><obj_ref id='gone'/></tag></tags>";
+    <tag id='empty'><obj_ref id='gone'/></tag>\
+    <tag id='former'><obj_ref id='deleted'/></tag></tags>";
 
 /// Whether a constraint stops the running `db`. `off` is disabled, and no ticket is granted.
 fn stops_db(constraint: &str, planner: &str) -> bool {
@@ -19,6 +20,7 @@ fn stops_db(constraint: &str, planner: &str) -> bool {
         .constraint(constraint)
         .ran(0, "db", "start", 0)
         .ran(0, "off", "start", 0)
+        .ran(0, "deleted", "start", 0)
         .status(planner)
         .parsed();
     let tags = ha_xml::Document::parse(TAGS.as_bytes()).unwrap();
@@ -69,4 +71,10 @@ fn an_empty_set_constrains_nothing() {
     }
     let apart = with_sets("rsc_colocation", "score='-INFINITY'", &[&["db"], &["empty"], &["off"]]);
     assert!(!stops_db(&apart, PLANNED));
+}
+
+#[test]
+fn a_deleted_member_that_still_runs_does_not_stop_the_dependents_of_its_tag() {
+    let order = "<rsc_order id='c' first='former' then='db'/>";
+    assert_eq!([stops_db(order, ""), stops_db(order, PLANNED)], [true, false]);
 }

@@ -7,7 +7,7 @@ use pcmk_types::Task;
 use pcmk_types::boolean::parse_boolean;
 use pcmk_types::score::INFINITY;
 use sched_model::report::WarnOnce;
-use sched_model::{OrderingFlags, Role, RscIdx, report};
+use sched_model::{OrderingFlags, Role, RscFlags, RscIdx, report};
 
 use super::ConstraintUnpacker;
 use super::sets::{Operands, ResourceSet};
@@ -285,10 +285,19 @@ impl ConstraintUnpacker<'_> {
         }
 
         let Colocation { dependent, primary, dependent_role, primary_role, score, .. } = colocation;
+        // [SCHED-110] The graph would omit a plain order after a stop that a migration replaces.
+        let spans_nodes = self.cluster.verdict.is_planned
+            && !colocation.is_by_node()
+            && [dependent, primary].iter().all(|it| !self.cluster[*it].is(RscFlags::MIGRATABLE));
+        let relation = match spans_nodes {
+            true => OrderingFlags::ORDERED,
+            false => OrderingFlags::IF_REQUIRED_ON_SAME_NODE,
+        };
         self.constraints.colocations.add(self.cluster, colocation);
         if score <= -INFINITY {
-            self.order_anti_colocation(dependent, dependent_role, primary, primary_role);
-            self.order_anti_colocation(primary, primary_role, dependent, dependent_role);
+            let (dependent, primary) = ((dependent, dependent_role), (primary, primary_role));
+            self.order_anti_colocation(dependent, primary, relation);
+            self.order_anti_colocation(primary, dependent, relation);
         }
     }
 
@@ -296,10 +305,9 @@ impl ConstraintUnpacker<'_> {
     /// own role there.
     fn order_anti_colocation(
         &mut self,
-        first: RscIdx,
-        first_role: Role,
-        then: RscIdx,
-        then_role: Role,
+        (first, first_role): (RscIdx, Role),
+        (then, then_role): (RscIdx, Role),
+        relation: OrderingFlags,
     ) {
         let first_tasks: &[Task] = match first_role {
             Role::Promoted => &[Task::Demote],
@@ -313,7 +321,6 @@ impl ConstraintUnpacker<'_> {
         };
         for first_task in first_tasks {
             for then_task in then_tasks {
-                let relation = OrderingFlags::IF_REQUIRED_ON_SAME_NODE;
                 self.order_tasks(first, first_task.clone(), then, then_task.clone(), relation);
             }
         }

@@ -204,7 +204,8 @@ impl ConstraintUnpacker<'_> {
             if !seen.insert(id) {
                 continue;
             }
-            if self.find_resource(id).is_some() {
+            // A deleted resource is about to stop, and would take the tag's dependents with it.
+            if self.find_resource(id).is_some_and(|it| !self.cluster[it].is(RscFlags::REMOVED)) {
                 found.push(Arc::clone(id));
             } else if let Some(nested) = self.listed_by(id) {
                 waiting.extend(nested.iter().rev());

@@ -233,7 +233,8 @@ impl fmt::Display for Constraint {
             Self::Colocation(it) => {
                 let score = readable_score(it.score);
                 let (role, with_role) = (it.role, it.with_role_name());
-                write!(f, "colocation {}:{role:?} with {}:{with_role} {score}", it.rsc, it.with)
+                write!(f, "colocation {}:{role:?} with {}:{with_role} {score}", it.rsc, it.with)?;
+                f.write_str(if it.is_by_site { " by site" } else { "" })
             }
             Self::Order(it) => {
                 let [first, then] =

@@ -11,6 +11,8 @@ use sansio::observe::Node;
 
 pub(super) const MILLI: u64 = 1_000_000;
 pub(super) const SECOND: u64 = 1_000 * MILLI;
+/// The node attribute that colocations can compare.
+pub(super) const SITE: &str = "site";
 
 pub(super) type Options = BTreeMap<&'static str, String>;
 
@@ -152,6 +154,8 @@ pub(super) struct Colocation {
     pub with_role: Role,
     /// Whether a promoted instance of `with` does not count.
     pub is_with_unpromoted: bool,
+    /// Whether nodes with the same [`SITE`] count as one.
+    pub is_by_site: bool,
     pub score: i32,
 }
 
@@ -547,6 +551,7 @@ impl Colocation {
             with: with.into(),
             with_role: Role::Started,
             is_with_unpromoted: false,
+            is_by_site: false,
             score: INFINITY,
         }
     }

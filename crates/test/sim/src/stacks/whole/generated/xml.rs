@@ -7,7 +7,7 @@ use sansio::observe::Node;
 
 use super::config::{
     Colocation, Config, Constraint, Fencing, Location, NodeConfig, NodeKind, Notation, Options,
-    Primitive, Resource, Role, SetKind, options,
+    Primitive, Resource, Role, SITE, SetKind, options,
 };
 use crate::stacks::whole::shape::TICKET;
 
@@ -284,8 +284,10 @@ fn colocation(config: &Config, id: &str, colocation: &Colocation) -> String {
         false => (colocation.rsc.clone(), reference(config, &colocation.with)),
     };
     let role = if colocation.role == Role::Promoted { " rsc-role='Promoted'" } else { "" };
+    let site = colocation.is_by_site.then(|| format!(" node-attribute='{SITE}'"));
+    let site = site.unwrap_or_default();
     format!(
-        "<rsc_colocation id='{id}' rsc='{rsc}'{role} with-rsc='{with}' with-rsc-role='{}' \
+        "<rsc_colocation id='{id}' rsc='{rsc}'{role}{site} with-rsc='{with}' with-rsc-role='{}' \
          score='{}'/>",
         colocation.with_role_name(),
         readable_score(colocation.score)

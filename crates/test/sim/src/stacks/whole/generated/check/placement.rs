@@ -5,7 +5,7 @@ use pcmk_types::score::INFINITY;
 use sansio::observe::Node;
 
 use super::{Checker, Partition, Violation};
-use crate::stacks::whole::generated::config::{Colocation, Member, Role};
+use crate::stacks::whole::generated::config::{Colocation, Member, Role, SITE};
 
 pub(super) fn check(partition: &Partition<'_>, member: Member<'_>) -> Vec<Violation> {
     let id = member.id();
@@ -90,8 +90,9 @@ pub(super) fn has_primary(
     primary: Member<'_>,
     node: Node,
 ) -> bool {
+    let site = |node| primary.config.node_attribute(node, SITE);
     partition.truth.instances_of(primary.id()).any(|(at, it)| {
-        at == node
+        (at == node || colocation.is_by_site && site(at) == site(node))
             && it.serves(colocation.with_role)
             && !(colocation.is_with_unpromoted && it.role == Role::Promoted)
     })

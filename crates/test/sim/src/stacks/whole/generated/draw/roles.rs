@@ -6,7 +6,7 @@ use sansio::observe::Node;
 use super::Generator;
 use crate::stacks::whole::generated::case::Trait;
 use crate::stacks::whole::generated::config::{
-    Colocation, Constraint, NodeConfig, NodeKind, Notation, Order, Resource, SetKind, Verb,
+    Colocation, Constraint, NodeConfig, NodeKind, Notation, Order, Resource, SITE, SetKind, Verb,
 };
 
 impl Generator {
@@ -18,12 +18,27 @@ impl Generator {
         generator.site();
         generator.site.traits.retain(|it| !matches!(it, Trait::UpstreamPeer(_) | Trait::Totem));
         generator.related_resources();
+        if generator.percent(20) {
+            generator.sites();
+        }
         for notation in [Notation::Templates, Notation::Tags, Notation::Patterns] {
             if generator.percent(25) {
                 generator.config.notations.insert(notation);
             }
         }
         generator
+    }
+
+    /// Divides the nodes into two sites, and makes the colocations compare those.
+    fn sites(&mut self) {
+        for (id, node) in &mut self.config.nodes {
+            node.attributes.insert(SITE, (id.0 % 2).to_string());
+        }
+        for constraint in &mut self.config.constraints {
+            if let Constraint::Colocation(colocation) = constraint {
+                colocation.is_by_site = true;
+            }
+        }
     }
 
     /// A resource depends only on earlier ones, so no constraints form a cycle.

@@ -1,0 +1,112 @@
+//! The effects of colocations on the choice of the promoted instances.
+
+use pcmk_types::score::INFINITY;
+use sched_model::{LocationKind, NodeIdx, Role, RscFlags, RscIdx};
+
+use super::Assigner;
+use super::colocation::same_attr_value;
+use super::primitive::force_stop;
+use crate::constraints::{Colocation, ColocationIdx};
+
+impl Assigner<'_> {
+    /// Applies the colocations of an assigned instance to its promotion priority. [SCHED-90] In an
+    /// input from the planner, only a mandatory one decides whether the instance can be promoted.
+    /// Returns whether the instance can, although its priority is now negative.
+    pub(super) fn apply_role_colocations(&mut self, instance: RscIdx) -> bool {
+        let own = self.cluster[instance].priority;
+        let (mut is_required, mut is_forbidden) = (false, false);
+        for index in self.this_with(instance) {
+            let Colocation { primary, dependent_role, .. } = self.colocations[index];
+            let change = self.apply_colocation(instance, primary, index);
+            self.because_of_colocation(index);
+            self.cluster.record_score_changes_recursive(instance);
+            is_forbidden |= change <= -INFINITY;
+            if change >= INFINITY && dependent_role == Role::Unpromoted {
+                self.only_promotable.insert(instance, index);
+            } else {
+                is_required |= change >= INFINITY;
+            }
+        }
+        if !self.cluster.verdict.is_planned {
+            return false;
+        }
+        let priority = &mut self.cluster[instance].priority;
+        if own < 0 && !is_required {
+            *priority = own.min(*priority);
+        }
+        own >= 0 && !is_forbidden && (1 - INFINITY..0).contains(priority)
+    }
+
+    /// Raises a negative promotion priority to 0, also that of a group's members.
+    pub(super) fn keep_eligible(&mut self, rsc: RscIdx) {
+        let resource = &mut self.cluster[rsc];
+        resource.priority = resource.priority.max(0);
+        resource.sort_index = resource.sort_index.max(0);
+        for child in resource.children.clone() {
+            self.keep_eligible(child);
+        }
+    }
+
+    /// [SCHED-90] Stops an instance that was not chosen, if it must not be unpromoted on its node.
+    pub(super) fn stop_if_only_promotable(&mut self, instance: RscIdx) {
+        if let Some(index) = self.only_promotable.remove(&instance)
+            && self.cluster.verdict.is_planned
+            && self.cluster[instance].is(RscFlags::MANAGED)
+            && self.cluster[instance].next_role == Role::Unpromoted
+        {
+            self.because_of_colocation(index);
+            self.cluster.record_blocker(instance);
+            force_stop(self.cluster, instance);
+        }
+    }
+
+    /// [SCHED-111] Whether the promotion of an instance would keep a dependent from its promotion,
+    /// or violate an anti-colocation with a dependent that the cluster cannot demote.
+    pub(super) fn hinders_dependent(&self, clone: RscIdx, instance: RscIdx) -> bool {
+        let node = self.cluster.location(instance, LocationKind::Assigned);
+        let Some(node) = node.filter(|_| self.cluster.verdict.is_planned) else { return false };
+        self.with_this(clone).into_iter().any(|index| {
+            let Colocation { dependent, dependent_role, primary_role, score, .. } =
+                self.colocations[index];
+            let is_managed = self.cluster[dependent].is(RscFlags::MANAGED);
+            [dependent_role, primary_role] == [Role::Promoted; 2]
+                && match score {
+                    INFINITY.. => is_managed && self.bans_promotion_beside(index, node),
+                    _ if score <= -INFINITY => self.has_unmanaged_promotion_beside(index, node),
+                    _ => false,
+                }
+        })
+    }
+
+    /// Whether locations ban a dependent's promoted role from all nodes that match `node`.
+    fn bans_promotion_beside(&self, index: ColocationIdx, node: NodeIdx) -> bool {
+        let dependent = self.colocations[index].dependent;
+        let is_banned = |it: &NodeIdx| {
+            self.locations.of(dependent).iter().any(|location| {
+                let score = self.locations[*location].promotion_score(self.cluster, dependent, *it);
+                score.is_some_and(|score| score <= -INFINITY)
+            })
+        };
+        let nodes = self.cluster.node_order.iter();
+        let mut matching = nodes.filter(|it| self.is_beside(index, **it, node)).peekable();
+        self.has_influence(index, None) && matching.peek().is_some() && matching.all(is_banned)
+    }
+
+    fn has_unmanaged_promotion_beside(&self, index: ColocationIdx, node: NodeIdx) -> bool {
+        self.cluster[self.colocations[index].dependent].children.iter().any(|instance| {
+            let mut nodes = self.cluster[*instance].running_on.iter();
+            !self.cluster[*instance].is(RscFlags::MANAGED)
+                && self.cluster.state(*instance, true) == Role::Promoted
+                && nodes.any(|it| self.is_beside(index, *it, node))
+        })
+    }
+
+    /// Whether a colocation takes the nodes of its dependent and its primary for one location.
+    fn is_beside(&self, index: ColocationIdx, own: NodeIdx, other: NodeIdx) -> bool {
+        let Colocation { dependent, primary, attribute, .. } = &self.colocations[index];
+        same_attr_value(
+            self.colocation_attr(own, attribute, *dependent),
+            self.colocation_attr(other, attribute, *primary),
+        )
+    }
+}

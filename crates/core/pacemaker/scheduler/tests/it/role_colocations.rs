@@ -1,0 +1,116 @@
+//! Colocations of a dependent's role, and colocations with a clone by node attribute.
+
+use crate::cluster::{TestCluster, primitive};
+use crate::orders::is_sequence;
+use crate::planned::{PLANNED, collective, location, without_probes};
+use crate::roles::does;
+
+fn promotable(id: &str, meta: (&str, &str)) -> String {
+    let meta = [("promotable", "true"), meta];
+    collective("clone", &format!("{id}s"), &meta, &primitive(id, &[], ""))
+}
+
+/// `db` is promoted on node one, and unpromoted on two.
+fn database(nodes: usize) -> TestCluster {
+    without_probes(nodes)
+        .resource(&promotable("db", ("clone-max", "2")))
+        .attribute(0, "master-db", "10")
+        .ran(0, "db", "promote", 0)
+        .ran(1, "db", "start", 0)
+}
+
+fn colocation(dependent: &str, primary: &str, more: &str) -> String {
+    format!("<rsc_colocation id='c' rsc='{dependent}' with-rsc='{primary}' {more}/>")
+}
+
+/// Nodes one and two are in one site, and three is in another.
+fn with_sites(small: TestCluster) -> TestCluster {
+    small.attribute(0, "site", "a").attribute(1, "site", "a").attribute(2, "site", "b")
+}
+
+/// [SCHED-90]
+#[test]
+fn an_instance_without_a_score_is_not_promoted_by_a_preference() {
+    for (more, stops) in [
+        ("rsc-role='Promoted' score='100'", false),
+        ("rsc-role='Unpromoted' score='-INFINITY'", true),
+    ] {
+        let small = database(2)
+            .primitive("ip", &[("resource-stickiness", "INFINITY")], "")
+            .constraint(&colocation("dbs", "ip", more))
+            .ran(1, "ip", "start", 0);
+        assert!(does(&small, "db_demote"), "{more}");
+        let small = small.status(PLANNED);
+        assert!(!does(&small, "db_demote"), "{more}");
+        assert_eq!(does(&small, "db_stop_0 two"), stops, "{more}");
+    }
+}
+
+/// [SCHED-110]
+#[test]
+fn a_dependent_of_a_clone_runs_on_another_node_of_the_site() {
+    for role in ["Promoted", "Started"] {
+        let more = format!("with-rsc-role='{role}' node-attribute='site' score='INFINITY'");
+        let small = with_sites(without_probes(3))
+            .resource(&promotable("db", ("clone-max", "1")))
+            .primitive("app", &[], "")
+            .constraint(&colocation("app", "dbs", &more))
+            .constraint(&location("app", "one", "-INFINITY"))
+            .constraint(&location("dbs", "two", "-INFINITY"))
+            .constraint(&location("dbs", "three", "-INFINITY"))
+            .attribute(0, "master-db", "10")
+            .ran(0, "db", "promote", 0);
+        assert!(!does(&small, "app_start"), "{role}");
+        assert!(does(&small.status(PLANNED), "app_start_0 two"), "{role}");
+    }
+}
+
+/// [SCHED-110]
+#[test]
+fn a_start_waits_until_its_opponent_has_left_the_site() {
+    let small = with_sites(without_probes(3))
+        .primitive("prod", &[], "")
+        .primitive("test", &[], "")
+        .constraint(&colocation("test", "prod", "node-attribute='site' score='-INFINITY'"))
+        .constraint(&location("prod", "two", "INFINITY"))
+        .ran(0, "test", "start", 0);
+    let keys = ["test_stop_0", "prod_start_0"];
+    assert!(!is_sequence(&small, &keys));
+    assert!(is_sequence(&small.status(PLANNED), &keys));
+}
+
+/// [SCHED-111]
+#[test]
+fn a_primary_follows_the_ban_of_its_dependents_promoted_role() {
+    let roles = "rsc-role='Promoted' with-rsc-role='Promoted' score='INFINITY'";
+    let small = database(2)
+        .resource(&promotable("log", ("clone-max", "2")))
+        .constraint(&colocation("logs", "dbs", roles))
+        .constraint(
+            "<rsc_location id='l' rsc='logs' role='Promoted' node='one' score='-INFINITY'/>",
+        )
+        .attribute(1, "master-db", "5")
+        .attribute(1, "master-log", "5")
+        .ran(0, "log", "promote", 0)
+        .ran(1, "log", "start", 0);
+    assert!(!does(&small, "log_promote"));
+    assert!(does(&small.status(PLANNED), "log_promote_0 two"));
+}
+
+/// [SCHED-111]
+#[test]
+fn a_promotion_avoids_an_unmanaged_opponent() {
+    let roles = "rsc-role='Promoted' with-rsc-role='Promoted' score='-INFINITY'";
+    let small = without_probes(2)
+        .resource(&promotable("db", ("clone-max", "2")))
+        .resource(&promotable("log", ("is-managed", "false")))
+        .constraint(&colocation("logs", "dbs", roles))
+        .attribute(0, "master-db", "10")
+        .attribute(1, "master-db", "5")
+        .ran(0, "db", "start", 0)
+        .ran(1, "db", "start", 0)
+        .ran(0, "log", "promote", 0)
+        .ran(1, "log", "start", 0);
+    assert!(does(&small, "db_promote_0 one"));
+    assert!(does(&small.status(PLANNED), "db_promote_0 two"));
+}
