@@ -179,7 +179,7 @@ impl Planner {
             unprobed_targets::assume_reached(&mut input);
             migrations::drop_stale_migrate_from(&mut input);
             migrations::settle_unanswered(&mut input);
-            migrations::drop_pending_cleanup(&mut input);
+            migrations::drop_unfinished_on_source(&mut input);
             migrations::assume_started_on_target(&mut input);
             if lacks_quorum && options.no_quorum != NoQuorumPolicy::Ignore {
                 migrations::suspend_until_fencing(&mut input);

@@ -130,7 +130,7 @@ pub(crate) fn settle_unanswered(input: &mut Document) {
 
 /// [PLAN-16] Removes the pending stop or the failed probe on the source of a migration that has
 /// succeeded. The scheduler would take the resource for active on both nodes, and restart it on the target.
-pub(crate) fn drop_pending_cleanup(input: &mut Document) {
+pub(crate) fn drop_unfinished_on_source(input: &mut Document) {
     let sources = entries(input, &Task::MigrateTo).filter(|(source, migrate_to)| {
         let is_unfinished =
             |it: Entry<'_>| it.is_pending() && it.task() == Task::Stop || is_failed_probe(it);
@@ -432,7 +432,7 @@ pub(crate) mod tests {
                  {arrives}</lrm_resource></lrm_resources></lrm></node_state></status></cib>"
             );
             let mut cib = Document::parse(cib.as_bytes()).expect("XML");
-            drop_pending_cleanup(&mut cib);
+            drop_unfinished_on_source(&mut cib);
             let is_kept = cib.root().descendants().any(|it| it.xml_id() == Some("vm_last_0"));
             assert_eq!(is_kept, !is_omitted, "{last} {arrival}");
         }

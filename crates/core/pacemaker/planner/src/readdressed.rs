@@ -11,7 +11,7 @@ use sched_model::UnpackOptions;
 use crate::options_of;
 use crate::parameters::Parameters;
 use crate::reach::Constraints;
-use crate::status::may_be_active;
+use crate::status::{connection_primitives, may_be_active};
 
 /// Holds the connection of each such node. The new address may lead to another machine, whose
 /// probes would replace the only record of those resources. A hold does not end a working
@@ -24,13 +24,8 @@ pub(crate) fn holds(
     if mutant::active("REM-36/remove") {
         return Vec::new();
     }
-    let resources = cib.root().child("configuration").and_then(|it| it.child("resources"));
     let connections = LazyCell::new(|| {
-        let all = resources.into_iter().flat_map(NodeRef::descendants).map(History);
-        let may_be_connection = |it: &History<'_>| {
-            it.0.is("primitive") && (it.is_connection() || it.0.attr("template").is_some())
-        };
-        all.filter(may_be_connection).map(|it| (it.id(), it.0)).collect::<BTreeMap<_, _>>()
+        connection_primitives(cib.root()).map(|it| (it.id(), it.0)).collect::<BTreeMap<_, _>>()
     });
     let hold = |node: NodeState<'_>| {
         let (name, former) = (node.id(), node.0.attr(NodeState::ADDRESS)?);

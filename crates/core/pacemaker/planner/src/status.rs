@@ -7,6 +7,11 @@ use sansio::mutant;
 
 /// The IDs of the configured `ocf:pacemaker:remote` resources.
 pub(crate) fn connections(cib: NodeRef<'_>) -> impl Iterator<Item = &str> {
+    connection_primitives(cib).map(History::id)
+}
+
+/// The `<primitive>` elements of those resources.
+pub(crate) fn connection_primitives(cib: NodeRef<'_>) -> impl Iterator<Item = History<'_>> {
     let resources = cib.child("configuration").and_then(|all| all.child("resources"));
     // A primitive names its agent with the same attributes as a history.
     let all = resources.into_iter().flat_map(NodeRef::descendants).map(History);
@@ -15,7 +20,7 @@ pub(crate) fn connections(cib: NodeRef<'_>) -> impl Iterator<Item = &str> {
         let template = template.and_then(|id| resources?.child_with_id("template", id));
         primitive.0.is("primitive") && template.map_or(*primitive, History).is_connection()
     };
-    all.filter(is_connection).map(History::id)
+    all.filter(is_connection)
 }
 
 /// Whether a cluster node is a member whose controller has joined the DC.

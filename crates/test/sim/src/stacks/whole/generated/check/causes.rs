@@ -4,7 +4,7 @@ use pcmk_types::options::cluster::PLACEMENT_STRATEGY;
 use sansio::observe::Node;
 
 use super::{Checker, Violation, bounds};
-use crate::stacks::whole::generated::config::{Member, Role, SECOND, Verb};
+use crate::stacks::whole::generated::config::{Constraint, Member, Role, SECOND, Verb};
 use crate::stacks::whole::generated::service::Call;
 use crate::stacks::whole::generated::truth::Truth;
 use crate::stacks::whole::generated::xml::CONNECTION_TIMES_S;
@@ -55,8 +55,12 @@ pub(super) fn needless_stop(truth: &Truth, member: Member<'_>, call: &Call) -> O
     if truth.keeps_guest && interrupts_migrating_guest(member, call) {
         return Some("the guest was to migrate live".into());
     }
+    if call.verb == Verb::Stop && has_only_switchover(truth, member) {
+        return Some("only the promoted role was to move".into());
+    }
     let is_affected = |it: &Member<'_>| {
         episode.affected.contains(it.id())
+            || episode.switched.contains(it.id())
             || truth.doubled.contains(it.id())
             || truth.failures_of(it.id()).next().is_some()
     };
@@ -70,6 +74,7 @@ pub(super) fn needless_stop(truth: &Truth, member: Member<'_>, call: &Call) -> O
         && member.config.property(&PLACEMENT_STRATEGY) == "default";
     let has_anything_changed = episode.has_node_change
         || !episode.affected.is_empty()
+        || !episode.switched.is_empty()
         || !truth.failures.is_empty()
         || episode.has_failed_connection
         || episode.has_expiring_lock
@@ -88,6 +93,27 @@ pub(super) fn needless_stop(truth: &Truth, member: Member<'_>, call: &Call) -> O
             && member.meta("requires").is_none_or(|it| it == "unfencing")
         || (!is_pinned || member.resource.is_container()) && has_anything_changed;
     (!has_cause).then(|| "the service is healthy, and nothing that concerns it has changed".into())
+}
+
+/// Whether the episode has only moved the promoted role of a clone that may run on every node, and
+/// depends on no other resource. A failure from an earlier episode is then no reason for a stop.
+fn has_only_switchover(truth: &Truth, member: Member<'_>) -> bool {
+    let (episode, config) = (&truth.episode, member.config);
+    let is_undisturbed = episode.affected.is_empty()
+        && !(episode.affects_all || episode.has_node_change || config.has_remotes())
+        && truth.nodes.values().all(|node| !node.is_suspect && !node.may_have_lost_results)
+        && truth.instances_of(member.id()).all(|(_, it)| it.serves(Role::Started));
+    let is_dependent = config.constraints.iter().any(|constraint| match constraint {
+        Constraint::Colocation(it) => it.role < Role::Promoted && member.is_in(&it.rsc),
+        Constraint::Order(it) => it.then.0 != Verb::Promote && member.is_in(&it.then.1),
+        Constraint::Set(_, ids) => ids.iter().any(|id| member.is_in(id)),
+        _ => false,
+    });
+    episode.switched.contains(member.id())
+        && is_undisturbed
+        && !is_dependent
+        && ["clone-max", "globally-unique"].iter().all(|name| member.meta(name).is_none())
+        && config.property(&PLACEMENT_STRATEGY) == "default"
 }
 
 /// Whether a stop or demotion hits a guest that can migrate, or an independent service in it.

@@ -38,10 +38,18 @@ pub(super) fn forecast_case(seed: u64, nodes: u32) -> Case {
     Generator::with_cluster(seed, nodes).with_forecasts(seed)
 }
 
-/// A cluster with the kinds of constraint that [`case`] lacks. Every fifth seed has forecasts.
+/// A cluster with the kinds of constraint that [`case`] lacks. A fifth of the seeds have forecasts,
+/// and another fifth have switchovers after failures.
 pub(super) fn constraints_case(seed: u64, nodes: u32) -> Case {
-    let generator = Generator::with_roles(seed, nodes);
-    if seed.is_multiple_of(5) { generator.with_forecasts(seed) } else { generator.with_steps(seed) }
+    let mut generator = Generator::with_roles(seed, nodes);
+    match seed % 5 {
+        0 => generator.with_forecasts(seed),
+        1 => {
+            let steps = generator.switchovers_after_failures();
+            Case { seed, config: generator.config, site: generator.site, steps }
+        }
+        _ => generator.with_steps(seed),
+    }
 }
 
 /// The number of cluster nodes. Most clusters are small, because those run and shrink quickly.

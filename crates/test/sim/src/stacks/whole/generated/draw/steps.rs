@@ -88,6 +88,26 @@ impl Generator {
         actions.into_iter().map(|action| Step(Trigger::Settled, action)).collect()
     }
 
+    /// Failures that nobody cleans up, and then switchovers. Each step meets a settled cluster.
+    pub(super) fn switchovers_after_failures(&mut self) -> Vec<Step> {
+        let mut actions = Vec::new();
+        for _ in 0..self.rng.range(1, 3) {
+            let (which, code) = (self.named(), self.pick(&[ocf::NOT_RUNNING, ocf::UNKNOWN_ERROR]));
+            actions.push(
+                match self.pick(&[Verb::Monitor, Verb::Monitor, Verb::Promote, Verb::Demote]) {
+                    Verb::Monitor => Action::Crash(which, code),
+                    verb => Action::FailNext(which, verb, Some(ocf::UNKNOWN_ERROR)),
+                },
+            );
+        }
+        for _ in 0..self.rng.range(2, 4) {
+            let which = self.named();
+            let ban = Edit::Locate(which.clone(), Target::Holder(which), Role::Promoted, -INFINITY);
+            actions.extend([ban, Edit::ClearBans].map(Action::Edit));
+        }
+        actions.into_iter().map(|action| Step(Trigger::Settled, action)).collect()
+    }
+
     /// The steps without which a feature of the configuration would have no effect.
     fn kinds_for_features(&mut self) -> Vec<Draw> {
         let mut kinds: Vec<Draw> = Vec::new();

@@ -52,8 +52,16 @@ impl Driver {
             }
             Edit::Locate(which, target, role, score) => {
                 let node = self.node(target).filter(|node| config.nodes.contains_key(node))?;
-                let resource = self.affect(&mut config, which)?;
-                let role = if resource.is_promotable() { *role } else { Role::Started };
+                let id = self.primitive(which)?;
+                let resource = config.member(&id).map(|it| it.resource);
+                let is_promotable = resource.is_some_and(Resource::is_promotable);
+                let (role, episode) =
+                    (if is_promotable { *role } else { Role::Started }, &mut self.truth.episode);
+                match role {
+                    Role::Promoted => episode.switched.insert(id),
+                    _ => episode.affected.insert(id),
+                };
+                let resource = resource?;
                 let location = Location { role, ..Location::new(&resource.id, node, *score) };
                 config.constraints.push(Constraint::Location(location));
             }

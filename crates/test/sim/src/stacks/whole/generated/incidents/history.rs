@@ -22,8 +22,8 @@ pub(in super::super) struct History {
     pub(super) facts: Vec<(i64, Fact)>,
     /// When each primitive had a failed instance that no monitor had reported yet.
     pub(super) unnoticed: BTreeMap<String, Vec<Period>>,
-    /// The container of the guest node that each primitive has run on.
-    containers: BTreeMap<String, String>,
+    /// For each primitive and container, when the primitive had an instance in that guest.
+    in_guests: BTreeMap<(String, String), Vec<Period>>,
     /// The failures in `Truth` that `facts` has.
     failures_seen: usize,
 }
@@ -104,8 +104,12 @@ impl History {
     /// can show such a failure.
     pub(super) fn has_unnoticed_failure(&self, resource: &str, at: i64) -> bool {
         let mut periods = self.unnoticed.get(resource).into_iter().flatten();
-        let container = self.containers.get(resource);
-        container.is_some_and(|it| self.has_unnoticed_failure(it, at)) || periods.any(|period| {
+        let is_in_failed_guest = self.in_guests.iter().any(|((id, container), stays)| {
+            id == resource
+                && stays.iter().any(|stay| stay.overlap(at, at).is_some())
+                && self.has_unnoticed_failure(container, at)
+        });
+        is_in_failed_guest || periods.any(|period| {
             let is_reported = self.facts.iter().any(|(time, fact)| {
                 *time == period.to && matches!(fact, Fact::AgentFailed(id, node) if id == resource && !self.is_record_lost(*node, *time))
             });
@@ -127,10 +131,11 @@ impl History {
                 let periods = self.outages.entry((member.id().into(), role == Role::Promoted));
                 update(periods.or_default(), now, !instances().any(|it| it.serves(role)));
             }
-            for (node, _) in truth.instances_of(member.id()) {
-                if let NodeKind::Guest { container } = &truth.config().nodes[&node].kind {
-                    self.containers.insert(member.id().into(), container.clone());
-                }
+            for (id, node) in &truth.config().nodes {
+                let NodeKind::Guest { container } = &node.kind else { continue };
+                let stays = self.in_guests.entry((member.id().into(), container.clone()));
+                let is_inside = truth.instances_of(member.id()).any(|(at, _)| at == *id);
+                update(stays.or_default(), now, is_inside);
             }
             let is_unnoticed = instances().any(|it| {
                 matches!(it.health, Health::Failed(_))
