@@ -127,8 +127,12 @@ impl Assigner<'_> {
             let other = self.colocations[index].primary;
             table = self.add_scores_to_table(table, rsc, other, index, false, false);
         }
+        // [SCHED-95] Assigned instances are compared for their promotion.
+        let is_assigned = !self.cluster[rsc].is(RscFlags::UNASSIGNED);
         for index in self.with_this(rsc) {
-            if self.has_influence(index, Some(rsc)) {
+            if self.has_influence(index, Some(rsc))
+                && !(is_assigned && self.needs_unpromoted(index))
+            {
                 let other = self.colocations[index].dependent;
                 table = self.add_scores_to_table(table, rsc, other, index, true, false);
             }

@@ -6,6 +6,7 @@ use sched_model::{LocationKind, NodeIdx, Role, RscFlags, RscIdx};
 use super::Assigner;
 use super::colocation::same_attr_value;
 use super::primitive::force_stop;
+use crate::common::resources::is_fully_managed;
 use crate::constraints::{Colocation, ColocationIdx};
 
 impl Assigner<'_> {
@@ -64,7 +65,9 @@ impl Assigner<'_> {
     /// or violate an anti-colocation with a dependent that the cluster cannot demote.
     pub(super) fn hinders_dependent(&self, clone: RscIdx, instance: RscIdx) -> bool {
         let node = self.cluster.location(instance, LocationKind::Assigned);
-        let Some(node) = node.filter(|_| self.cluster.verdict.is_planned) else { return false };
+        // An instance that the cluster cannot demote must keep its rank.
+        let may_yield = self.cluster.verdict.is_planned && is_fully_managed(self.cluster, instance);
+        let Some(node) = node.filter(|_| may_yield) else { return false };
         self.with_this(clone).into_iter().any(|index| {
             let Colocation { dependent, dependent_role, primary_role, score, .. } =
                 self.colocations[index];

@@ -114,3 +114,51 @@ fn a_promotion_avoids_an_unmanaged_opponent() {
     assert!(does(&small, "db_promote_0 one"));
     assert!(does(&small.status(PLANNED), "db_promote_0 two"));
 }
+
+/// [SCHED-111]
+#[test]
+fn an_instance_in_maintenance_keeps_its_promotion_despite_a_dependents_ban() {
+    let roles = "rsc-role='Promoted' with-rsc-role='Promoted' score='INFINITY'";
+    let small = database(2)
+        .resource(&promotable("log", ("clone-max", "2")))
+        .constraint(&colocation("logs", "dbs", roles))
+        .constraint(
+            "<rsc_location id='l' rsc='logs' role='Promoted' node='one' score='-INFINITY'/>",
+        )
+        .attribute(0, "maintenance", "true")
+        .attribute(1, "master-db", "5");
+    assert!(!does(&small.status(PLANNED), "db_promote"));
+}
+
+/// [SCHED-110]
+#[test]
+fn a_colocation_of_a_template_has_its_node_attribute() {
+    let small = with_sites(without_probes(3))
+        .resource("<template id='t' class='ocf' provider='systole' type='Nothing'/>")
+        .resource("<primitive id='app' template='t'/>")
+        .primitive("db", &[], "")
+        .constraint(&colocation("t", "db", "node-attribute='site' score='INFINITY'"))
+        .constraint(&location("db", "one", "INFINITY"))
+        .constraint(&location("app", "two", "100"));
+    assert!(does(&small, "app_start_0 one"));
+    assert!(does(&small.status(PLANNED), "app_start_0 two"));
+}
+
+/// [SCHED-95]
+#[test]
+fn a_dependent_of_the_unpromoted_role_does_not_decide_a_tie() {
+    let promotion = |node| {
+        let small = without_probes(2)
+            .resource(&promotable("db", ("clone-max", "2")))
+            .primitive("reader", &[("resource-stickiness", "100")], "")
+            .constraint(&colocation("reader", "dbs", "with-rsc-role='Unpromoted' score='INFINITY'"))
+            .attribute(0, "master-db", "10")
+            .attribute(1, "master-db", "10")
+            .ran(0, "db", "start", 0)
+            .ran(1, "db", "start", 0)
+            .ran(node, "reader", "start", 0);
+        small.status(PLANNED).actions().into_iter().find(|it| it.starts_with("db_promote"))
+    };
+    assert!(promotion(0).is_some());
+    assert_eq!(promotion(0), promotion(1));
+}

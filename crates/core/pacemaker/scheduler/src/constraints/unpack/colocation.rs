@@ -22,6 +22,8 @@ struct ConstraintAttrs<'a> {
     id: &'a str,
     score: i32,
     influence: Option<&'a str>,
+    /// The node attribute for the colocations of sets, tags and templates.
+    attribute: &'a str,
     source: Option<ha_xml::NodeId>,
 }
 
@@ -37,7 +39,10 @@ impl ConstraintUnpacker<'_> {
         let score = xml.attr("score").map_or(0, |score| parse_score_or_zero(self.cluster, score));
         let id = xml.attr("id").unwrap_or_default();
         let influence = xml.attr("influence");
-        let attrs = ConstraintAttrs { id, score, influence, source: Some(xml.id()) };
+        // [SCHED-110] Upstream drops the attribute when it turns a tag or template into a set.
+        let attribute = xml.attr("node-attribute").filter(|_| self.cluster.verdict.is_planned);
+        let attribute = attribute.unwrap_or("#uname");
+        let attrs = ConstraintAttrs { id, score, influence, attribute, source: Some(xml.id()) };
         match self.colocation_operands(xml) {
             Operands::Invalid => {}
             Operands::Simple => self.unpack_simple_colocation(xml, attrs),
@@ -127,7 +132,7 @@ impl ConstraintUnpacker<'_> {
         });
     }
 
-    /// A colocation for any role and by node name, which the caller adjusts.
+    /// A colocation for any role, which the caller adjusts.
     fn new_colocation(
         &self,
         dependent: RscIdx,
@@ -141,7 +146,7 @@ impl ConstraintUnpacker<'_> {
             score,
             dependent_role: Role::Unknown,
             primary_role: Role::Unknown,
-            attribute: "#uname".into(),
+            attribute: attrs.attribute.into(),
             influence: self.parse_influence(attrs.id, dependent, attrs.influence),
             explicit: true,
             source: attrs.source,

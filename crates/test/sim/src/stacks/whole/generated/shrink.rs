@@ -3,7 +3,7 @@
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use super::case::{Case, Trait, Trigger};
-use super::config::{Fencing, Member, NodeKind, Options};
+use super::config::{Fencing, Member, NodeKind, Options, SITE};
 use super::driver::Driver;
 use crate::TraceRetention;
 
@@ -95,7 +95,8 @@ const PASSES: &[Pass] = &[
 
 const WATCHDOG_TIMEOUT: &str = "stonith-watchdog-timeout";
 /// Without these options, the rest of the configuration would make no sense.
-const STRUCTURAL: [&str; 5] = ["promotable", "remote-node", "role", "timeout", WATCHDOG_TIMEOUT];
+const STRUCTURAL: [&str; 6] =
+    ["promotable", "remote-node", "role", SITE, "timeout", WATCHDOG_TIMEOUT];
 
 /// The passes that need to know the violation. They come before [`PASSES`] in a recipe's numbers.
 const FOCUS: [Pass; 2] = [
