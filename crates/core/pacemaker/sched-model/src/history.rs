@@ -99,10 +99,11 @@ impl HistoryEntry {
         is_candidate.then(|| cib_status::Entry(self.element.get()).claim())?
     }
 
-    /// [LRM-19] Whether the node has recorded that `failure` was recovered before this action.
-    pub(crate) fn follows_recovery_of(&self, failure: &Self) -> bool {
-        let recovered = self.element.get().attr(cib_status::RECOVERED_CALL);
-        recovered.is_some_and(|call_id| Some(call_id) == failure.call_id_text())
+    /// [LRM-19] Whether this is a failure that its node has marked as recovered.
+    pub(crate) fn is_recovered(&self) -> bool {
+        let mark = self.element.get().parent().and_then(|it| it.attr(cib_status::RECOVERED));
+        let is_own = |(mark, time)| mark == cib_status::failure_mark(self.call_id, time);
+        self.is_last_failure && mark.zip(self.recorded_change()).is_some_and(is_own)
     }
 
     /// The time to show for this entry. The planner may have advanced

@@ -55,6 +55,9 @@ impl LocalResources {
         if let Some(container) = op.meta("container") {
             xml.set_on(resource, "container", container);
         }
+        if let Some(mark) = self.history.get(&op.rsc).and_then(|it| it.recovery_mark(Some(op))) {
+            xml.set_on(resource, cib_status::RECOVERED, &mark);
+        }
         if op.interval_ms == 0 {
             self.add_expected_arrival(&mut xml, resource, &op.rsc, Some(op));
         }

@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 
 use agents::{Metadata, Parameter, Uniqueness};
-use cib_status::{MAY_BE_PROMOTED, RECOVERED_CALL, Record, Times};
+use cib_status::{MAY_BE_PROMOTED, Record, Times};
 use ha_xml::{Escaping, NodeId};
 use pcmk_proto::xml::XmlBuilder;
 use pcmk_types::key::{
@@ -106,8 +106,7 @@ impl EntryWriter<'_> {
             .transition_key
             .clone()
             .unwrap_or_else(|| unplanned_transition_key(op.call_id, op.expected_exit()));
-        let recurs = op.interval_ms != 0 && op.changed_s != 0;
-        let changed_s = if recurs { op.changed_s } else { op.started_s };
+        let changed_s = op.recorded_change_s();
         let times = Times { changed_s, exec_ms: op.exec_ms, queue_ms: op.queue_ms };
         let migrates = op.action.is_migration();
         let all = op.parameters.iter().map(|(name, value)| (name.as_str(), value.as_str()));
@@ -134,9 +133,6 @@ impl EntryWriter<'_> {
         let is_of_promotable = op.meta("promoted_max").is_some();
         if *task == Task::Stop && is_of_promotable && op.status.is_some() && op.exit != ocf::OK {
             xml.set_on(entry, MAY_BE_PROMOTED, &self.is_promoted.to_string());
-        }
-        if let Some(call_id) = op.recovered_call {
-            xml.set_on(entry, RECOVERED_CALL, &call_id.to_string());
         }
         entry
     }

@@ -84,6 +84,9 @@ impl LocalResources {
         if let Some(container) = last.and_then(|last| last.meta("container")) {
             xml.set_on(resource, "container", container);
         }
+        if let Some(mark) = record.and_then(|it| it.recovery_mark(None)) {
+            xml.set_on(resource, cib_status::RECOVERED, &mark);
+        }
         // [LRM-2] The claim keeps the role that a pending stop or demotion would hide. A new DC
         // probes it, and so waits for the action.
         let is_leaving_role =

@@ -102,8 +102,6 @@ pub(crate) struct Op {
     pub(crate) is_deleted: bool,
     /// The action is a successful reload of a promoted instance.
     pub(crate) keeps_promotion: bool,
-    /// [LRM-19] For a demotion, the call ID of a failure that was recovered before it.
-    pub(crate) recovered_call: Option<i32>,
 }
 
 impl Op {
@@ -176,13 +174,17 @@ impl Op {
             queue_ms: result.queue_ms,
             is_deleted: result.is_deleted,
             keeps_promotion: false,
-            recovered_call: None,
         })
     }
 
     /// The operation key, `RESOURCE_ACTION_INTERVAL`.
     pub(crate) fn op_key(&self) -> String {
         op_key(&self.rsc, &self.action, self.interval_ms)
+    }
+
+    /// The time that the action's entry has as `last-rc-change`.
+    pub(crate) fn recorded_change_s(&self) -> i64 {
+        if self.interval_ms != 0 && self.changed_s != 0 { self.changed_s } else { self.started_s }
     }
 
     pub(crate) fn is_probe(&self) -> bool {

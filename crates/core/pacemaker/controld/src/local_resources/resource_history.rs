@@ -12,7 +12,7 @@ pub(crate) struct ResourceHistory {
     pub(crate) agent: Agent,
     /// The last action that failed.
     pub(crate) failed: Option<Op>,
-    /// Whether a start, a promotion or the same monitor has succeeded since `failed`.
+    /// Whether the resource has recovered since the last failure, even if that has been cleared.
     pub(crate) has_recovered: bool,
     /// The last non-recurring action, even if it failed. A failed action may have changed the
     /// resource, so it stays here when its failure is cleared.
@@ -49,10 +49,26 @@ impl ResourceHistory {
             && !mutant::active("LRM-15/remove")
     }
 
-    /// [LRM-19] The call ID of the last failure, if the resource has recovered from it.
-    pub(crate) fn recovered_call(&self) -> Option<i32> {
-        let failure = self.failed.as_ref().filter(|it| !(it.is_probe() && found_active(it)));
-        failure.filter(|_| self.has_recovered).map(|it| it.call_id)
+    /// [LRM-19] The value to record as `recovered` with a new result, or with the cached ones. A
+    /// new failure empties it.
+    pub(crate) fn recovery_mark(&self, result: Option<&Op>) -> Option<String> {
+        if result.is_some_and(Op::has_failed) {
+            return self.has_recovered.then(String::new);
+        }
+        let failure = self.failed.as_ref().filter(|it| !(it.is_probe() && found_active(it)))?;
+        (self.has_recovered || result.is_some_and(|it| self.ends_failure(it)))
+            .then(|| cib_status::failure_mark(failure.call_id, failure.recorded_change_s()))
+    }
+
+    /// Whether the scheduler takes a result that has not failed for the end of the last failure.
+    fn ends_failure(&self, result: &Op) -> bool {
+        result.status == Some(ExecStatus::Done)
+            && self.failed.as_ref().is_some_and(|failed| match &result.action {
+                Task::Start | Task::Stop | Task::Promote | Task::MigrateFrom => true,
+                Task::Demote => failed.meta("on_fail") == Some("demote"),
+                Task::Monitor => result.interval_ms > 0 && failed.op_key() == result.op_key(),
+                other => other.is_reload(),
+            })
     }
 
     pub(crate) fn update(&mut self, op: &Op) {
@@ -62,10 +78,8 @@ impl ResourceHistory {
         }
         if op.has_failed() {
             (self.failed, self.has_recovered) = (Some(op.clone()), false);
-        } else if op.status == Some(ExecStatus::Done) {
-            let is_repeated = |failed: &Op| op.interval_ms > 0 && failed.op_key() == op.op_key();
-            self.has_recovered |= matches!(op.action, Task::Start | Task::Promote)
-                || self.failed.as_ref().is_some_and(is_repeated);
+        } else {
+            self.has_recovered |= self.ends_failure(op);
         }
         if op.interval_ms == 0 && !op.is_cancelled() {
             self.last = Some(op.clone());

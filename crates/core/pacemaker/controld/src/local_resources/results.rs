@@ -62,10 +62,7 @@ impl LocalResources {
         agent: Option<Agent>,
         active: Option<ActiveOp>,
     ) {
-        if let Some(history) = self.history.get(&op.rsc) {
-            op.keeps_promotion = history.keeps_promotion(&op);
-            op.recovered_call = history.recovered_call().filter(|_| op.action == Task::Demote);
-        }
+        op.keeps_promotion = self.history.get(&op.rsc).is_some_and(|it| it.keeps_promotion(&op));
         let op = &op;
         let at = (op.rsc.clone(), op.call_id);
         let active = active.or_else(|| self.active.get(&at).cloned());

@@ -96,7 +96,12 @@ impl Cluster {
                 self.add_score(parent, node, -INFINITY);
                 self.unpack_failure(&op, strategy, role, last_failure, on_fail);
             }
-            _ => self.handle_error(&op, parent, last_failure, on_fail),
+            _ => {
+                self.handle_error(&op, parent, last_failure, on_fail);
+                if self.histories[entry].is_recovered() {
+                    self.end_failure(rsc, on_fail);
+                }
+            }
         }
     }
 
@@ -279,9 +284,13 @@ impl Cluster {
         } else {
             self.update_role_by_task(op, last_failure, *on_fail)
         };
-        if !clears_failure {
-            return;
+        if clears_failure {
+            self.end_failure(rsc, on_fail);
         }
+    }
+
+    /// Withdraws the response to a recovered failure, unless it lasts until a cleanup.
+    fn end_failure(&mut self, rsc: RscIdx, on_fail: &mut OnFail) {
         match *on_fail {
             OnFail::Stop | OnFail::Ban | OnFail::Standby | OnFail::Fence => {}
             OnFail::ResetRemote if self[rsc].remote_reconnect_ms != 0 => {}
@@ -315,12 +324,7 @@ impl Cluster {
             Task::Start | Task::MigrateFrom => (Role::Started, true),
             Task::Stop => (Role::Stopped, true),
             Task::Promote => (Role::Promoted, true),
-            Task::Demote => {
-                let entry = &self.histories[op.entry];
-                let is_recovered =
-                    last_failure.is_some_and(|it| entry.follows_recovery_of(&self.histories[it]));
-                (Role::Unpromoted, on_fail == OnFail::Demote || is_recovered)
-            }
+            Task::Demote => (Role::Unpromoted, on_fail == OnFail::Demote),
             Task::MigrateTo => {
                 self.unpack_migrate_to_success(op);
                 return false;

@@ -475,19 +475,16 @@ fn an_instance_is_promoted_although_a_one_way_order_blocks_the_start_of_its_peer
 /// [LRM-19]
 #[test]
 fn a_demotion_does_not_revive_a_recovered_failure() {
-    let restarts = |recovered: &str| {
+    let restarts = |mark: &str| {
         let failure = "<lrm_rsc_op id='db_last_failure_0' operation='monitor' interval='10000'
-            operation_key='db_monitor_10000' call-id='2' rc-code='7' op-status='0'
+            operation_key='db_monitor_10000' call-id='2' rc-code='7' op-status='0' last-rc-change='50'
             transition-key='2:1:8:0f0f0f0f-0000-0000-0000-000000000000'/></lrm_resource>";
         let demotion =
-            entry("db", "demote", 0).replace("op-digest", &format!("{recovered} op-digest"));
+            entry("db", "demote", 0).replace("class", &format!("recovered='{mark}' class"));
         let small = cluster(1)
             .resource(&database(("notify", "false")))
             .history(0, demotion.replace("</lrm_resource>", failure));
         does(&small, "db_stop")
     };
-    assert_eq!(
-        ["", "recovered-call-id='1'", "recovered-call-id='2'"].map(restarts),
-        [true, true, false]
-    );
+    assert_eq!(["", "1:50", "2:49", "2:50"].map(restarts), [true, true, true, false]);
 }

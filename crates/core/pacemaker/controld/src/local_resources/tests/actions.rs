@@ -184,24 +184,27 @@ pub(super) fn a_degraded_result_is_deleted_with_its_monitor() {
 
 /// [LRM-19]
 #[test]
-fn a_demotion_names_a_failure_only_after_its_recovery() {
-    for (tasks, is_recovered) in
-        [(&["demote"][..], false), (&["demote", "stop", "start", "promote", "demote"], true)]
-    {
-        let mut bench = Bench::new().running();
-        bench.execute("monitor", "CRM_meta_interval='10000'");
-        bench.exit_agent(1);
-        for task in tasks {
-            bench.execute(task, "");
-            bench.complete_metadata(super::bench::AGENT);
-            bench.exit_agent(0);
-        }
+fn a_failure_is_marked_from_its_recovery_until_the_next_one() {
+    let mut bench = Bench::new().running();
+    bench.execute("monitor", "CRM_meta_interval='10000'");
+    bench.exit_agent(1);
+    for (task, code, is_recovered) in [
+        ("demote", 0, false),
+        ("stop", 0, true),
+        ("start", 0, true),
+        ("demote", 0, true),
+        ("promote", 1, false),
+    ] {
+        bench.execute(task, "");
+        bench.complete_metadata(super::bench::AGENT);
+        bench.exit_agent(code);
         let history = bench.resources.history(bench.now);
         let history = history.0.root().child("lrm_resources").and_then(|it| it.elements().next());
         let history = cib_status::History(history.unwrap());
-        let failure = history.last_failure().unwrap().0.attr("call-id");
-        let named = history.last().unwrap().0.attr(cib_status::RECOVERED_CALL);
-        assert_eq!(named, failure.filter(|_| is_recovered), "{tasks:?}");
+        let failure = history.last_failure().unwrap().0;
+        let mark =
+            ["call-id", "last-rc-change"].map(|it| failure.attr(it).unwrap_or("0")).join(":");
+        assert_eq!(history.0.attr(cib_status::RECOVERED), is_recovered.then_some(&*mark), "{task}");
     }
 }
 

@@ -1,6 +1,8 @@
 //! Plants a violation for each checker in the real stack. Most plants give the cluster another
 //! configuration than the one that the checkers expect.
 
+mod constraints;
+
 use crate::TraceRetention;
 use pcmk_types::ocf::{NOT_RUNNING, UNKNOWN_ERROR};
 use pcmk_types::score::INFINITY;

@@ -1,0 +1,27 @@
+//! Cases with roles in constraints, and switchovers after failures.
+
+use super::*;
+
+#[test]
+fn the_guarantees_hold_for_constraints_with_roles() {
+    for (seed, situation) in [
+        (260, "[SCHED-90] a promoted role prefers to avoid a clone that runs on every node"),
+        (3365, "[CLAIM-10] a prerequisite is demoted after an owed post-demote"),
+        (4188, "[SCHED-110] a colocation by site names a tag"),
+        (4960, "[SCHED-95] a dependent of the unpromoted role starts before the promotion"),
+        (5170, "[SCHED-111] a dependent is banned from a promoted instance in maintenance"),
+    ] {
+        let case = draw::constraints_case(seed, draw::node_count(seed));
+        assert_eq!(verdict(&case, &case.config), None, "{situation}");
+    }
+}
+
+/// [LRM-19]
+#[test]
+fn a_switchover_restarts_no_instance_that_has_recovered() {
+    let db = Which::Id("db".into());
+    let ban = Edit::Locate(db.clone(), N1, Role::Promoted, -INFINITY);
+    let mut case = case(&[Action::Crash(db, NOT_RUNNING), Action::Edit(ban)]);
+    case.config.constraints.extend([2, 3].map(|node| locate("db-clone", node, -INFINITY)));
+    assert_eq!(verdict(&case, &case.config), None);
+}
