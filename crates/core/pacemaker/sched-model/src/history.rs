@@ -100,7 +100,7 @@ impl HistoryEntry {
     }
 
     /// [LRM-19] Whether this is a failure that its node has marked as recovered.
-    pub(crate) fn is_recovered(&self) -> bool {
+    pub fn is_recovered(&self) -> bool {
         let mark = self.element.get().parent().and_then(|it| it.attr(cib_status::RECOVERED));
         let is_own = |(mark, time)| mark == cib_status::failure_mark(self.call_id, time);
         self.is_last_failure && mark.zip(self.recorded_change()).is_some_and(is_own)

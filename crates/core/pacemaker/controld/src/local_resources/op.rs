@@ -230,6 +230,11 @@ impl Op {
         }
     }
 
+    /// Whether the action has this `on-fail`.
+    pub(crate) fn has_on_fail(&self, policy: &str) -> bool {
+        self.meta("on_fail").is_some_and(|it| it.eq_ignore_ascii_case(policy))
+    }
+
     pub(crate) fn set_result(&mut self, exit: i32, status: ExecStatus, reason: Option<&str>) {
         self.exit = exit;
         self.status = Some(status);

@@ -65,10 +65,16 @@ impl ResourceHistory {
         result.status == Some(ExecStatus::Done)
             && self.failed.as_ref().is_some_and(|failed| match &result.action {
                 Task::Start | Task::Stop | Task::Promote | Task::MigrateFrom => true,
-                Task::Demote => failed.meta("on_fail") == Some("demote"),
+                Task::Demote => failed.has_on_fail("demote"),
                 Task::Monitor => result.interval_ms > 0 && failed.op_key() == result.op_key(),
                 other => other.is_reload(),
             })
+    }
+
+    /// [LRM-20] Another monitor that is still failing, if the last failure calls for no recovery.
+    pub(crate) fn displaced_failure(&self) -> Option<&Op> {
+        let last = self.failed.as_ref().filter(|it| self.has_recovered || !needs_recovery(it))?;
+        self.recurring.iter().find(|it| needs_recovery(it) && it.op_key() != last.op_key())
     }
 
     pub(crate) fn update(&mut self, op: &Op) {
@@ -106,4 +112,9 @@ impl ResourceHistory {
 fn found_active(op: &Op) -> bool {
     let is_active = op.exit == ocf::OK || (is_state(op.exit) && op.exit != ocf::NOT_RUNNING);
     op.action == Task::Monitor && op.status == Some(ExecStatus::Done) && is_active
+}
+
+fn needs_recovery(op: &Op) -> bool {
+    let is_degraded = [ocf::DEGRADED, ocf::DEGRADED_PROMOTED].contains(&op.exit);
+    op.has_failed() && !is_degraded && !op.has_on_fail("ignore")
 }

@@ -74,19 +74,45 @@ impl LocalResources {
         if needs_reply {
             self.reply_to_dc(op, None);
         }
-        let is_over = op.interval_ms == 0 || op.is_cancelled();
-        if is_over {
+        if is_over(op) {
             self.active.remove(&at);
         } else if let Some(active) = self.active.get_mut(&at) {
             active.has_result = true;
         }
-        self.log_result(op, active.is_some() && is_over);
+        self.log_result(op, active.is_some() && is_over(op));
         self.journal_result(op);
         self.alert_result(now, op);
         self.complete_waiting_deletions(now, op);
         if let Some(agent) = agent.filter(|_| !op.is_deleted) {
             self.cache_result(&agent, op);
+            self.restore_displaced_failure(op, &agent);
         }
+    }
+
+    /// [LRM-20] Records a monitor's failure again, if that of another monitor has replaced its entry
+    /// and no longer causes a recovery. The executor reports a result only when it changes.
+    fn restore_displaced_failure(&mut self, latest: &Op, agent: &Agent) {
+        let history = self.history.get(&latest.rsc).filter(|_| !is_over(latest));
+        let Some(failure) = history.and_then(|it| it.displaced_failure()).cloned() else { return };
+        self.write_entry(&failure, agent, 0);
+        if let Some(history) = self.history.get_mut(&latest.rsc) {
+            (history.failed, history.has_recovered) = (Some(failure), false);
+        }
+    }
+
+    /// [LRM-19] Marks the ignored failure of a cancelled monitor as recovered. The scheduler would
+    /// take its entry for a monitor that is still active.
+    fn end_ignored_failure(&mut self, cancelled: &Op) {
+        let Some(history) = self.history.get_mut(&cancelled.rsc) else { return };
+        let is_own = |it: &Op| it.op_key() == cancelled.op_key() && it.has_on_fail("ignore");
+        if history.has_recovered || !history.failed.as_ref().is_some_and(is_own) {
+            return;
+        }
+        history.has_recovered = true;
+        let (agent, mark) = (history.agent.clone(), history.recovery_mark(None));
+        let (mut xml, resource) = self.history_update(&cancelled.rsc, &agent);
+        xml.set_on(resource, cib_status::RECOVERED, &mark.unwrap_or_default());
+        self.modify_status(xml);
     }
 
     /// Adapts a result's statuses to what the DC's scheduler expects.
@@ -147,6 +173,7 @@ impl LocalResources {
             if self.delete_degraded_result(op) {
                 return true;
             }
+            self.end_ignored_failure(op);
             // The entry of the last failure stays, so the DC might see no deletion.
             let record = self.history.get(&op.rsc);
             let failed = record.and_then(|record| record.failed.as_ref());
@@ -262,4 +289,9 @@ impl LocalResources {
             self.finish_result(now, op, agent, active);
         }
     }
+}
+
+/// Whether an action will have no further result.
+fn is_over(op: &Op) -> bool {
+    op.interval_ms == 0 || op.is_cancelled()
 }

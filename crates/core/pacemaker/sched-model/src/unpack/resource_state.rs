@@ -246,7 +246,8 @@ impl Cluster {
             let entry = &self.histories[*entry];
             let task = entry.task.clone().unwrap_or_default();
             let interval_ms = entry.interval_ms;
-            if interval_ms == 0 || entry.status == Some(ExecStatus::Pending) {
+            if interval_ms == 0 || entry.status == Some(ExecStatus::Pending) || entry.is_recovered()
+            {
                 continue;
             }
             let key = op_key(&self[rsc].id, &task, interval_ms);

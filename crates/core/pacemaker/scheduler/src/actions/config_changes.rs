@@ -142,7 +142,8 @@ impl ConfigChecker<'_> {
             return;
         }
         for (offset, entry) in (0_i64..).zip(sorted) {
-            if offset >= start {
+            // [LRM-19] A recovered failure shows neither the parameters nor a running monitor.
+            if offset >= start && !self.cluster.histories[entry].is_recovered() {
                 self.compare_operation(rsc, node, entry);
             }
         }

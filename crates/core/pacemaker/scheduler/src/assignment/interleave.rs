@@ -22,7 +22,7 @@ impl Assigner<'_> {
     /// with a pinned promotion come first, and [SCHED-111] those that hinder a dependent last.
     pub(super) fn promotion_candidates(&self, clone: RscIdx) -> Vec<RscIdx> {
         let mut instances = self.cluster[clone].children.clone();
-        instances.sort_by_cached_key(|instance| self.hinders_dependent(clone, *instance));
+        self.rank_for_dependents(clone, &mut instances);
         for pins in [&self.exclusions.pins, &self.exclusions.kept_promotions] {
             instances.sort_by_key(|instance| !is_promotion_pinned(self.cluster, pins, *instance));
         }

@@ -101,6 +101,12 @@ impl Assigner<'_> {
         })
     }
 
+    /// Whether an instance has a promotion score on a node that allows its promotion.
+    pub(super) fn offers_promotion(&self, instance: RscIdx, node: NodeIdx) -> bool {
+        let promotion = self.promotion_score(instance, node);
+        promotion.is_set && promotion.score >= 0 && self.cluster.is_available(node)
+    }
+
     /// Adds positive promotion scores to the instances' node scores, once per clone.
     pub(super) fn add_promotion_scores(&mut self, clone: RscIdx) {
         match &mut self.cluster[clone].variant {

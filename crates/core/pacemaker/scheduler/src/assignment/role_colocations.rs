@@ -61,38 +61,59 @@ impl Assigner<'_> {
         }
     }
 
-    /// [SCHED-111] Whether the promotion of an instance would keep a dependent from its promotion,
-    /// or violate an anti-colocation with a dependent that the cluster cannot demote.
-    pub(super) fn hinders_dependent(&self, clone: RscIdx, instance: RscIdx) -> bool {
-        let node = self.cluster.location(instance, LocationKind::Assigned);
+    /// [SCHED-111] Reorders the candidates for promotion, so that the promoted role avoids a
+    /// dependent that the cluster cannot demote, and makes way for one that is banned beside it.
+    pub(super) fn rank_for_dependents(&self, clone: RscIdx, candidates: &mut [RscIdx]) {
         // An instance that the cluster cannot demote must keep its rank.
-        let may_yield = self.cluster.verdict.is_planned && is_fully_managed(self.cluster, instance);
-        let Some(node) = node.filter(|_| may_yield) else { return false };
-        self.with_this(clone).into_iter().any(|index| {
-            let Colocation { dependent, dependent_role, primary_role, score, .. } =
-                self.colocations[index];
-            let is_managed = self.cluster[dependent].is(RscFlags::MANAGED);
-            [dependent_role, primary_role] == [Role::Promoted; 2]
-                && match score {
-                    INFINITY.. => is_managed && self.bans_promotion_beside(index, node),
-                    _ if score <= -INFINITY => self.has_unmanaged_promotion_beside(index, node),
-                    _ => false,
-                }
-        })
+        if !self.cluster.verdict.is_planned || !is_fully_managed(self.cluster, clone) {
+            return;
+        }
+        let node_of = |it: &RscIdx| self.cluster.location(*it, LocationKind::Assigned);
+        for index in self.with_this(clone) {
+            let Colocation { dependent_role, primary_role, score, .. } = self.colocations[index];
+            if [dependent_role, primary_role] != [Role::Promoted; 2] {
+                continue;
+            }
+            let best = candidates.first().and_then(node_of);
+            if score <= -INFINITY {
+                let is_taken = |node| self.has_unmanaged_promotion_beside(index, node);
+                candidates.sort_by_cached_key(|it| node_of(it).is_some_and(is_taken));
+            } else if score >= INFINITY && best.is_some_and(|it| self.is_banned_beside(index, it)) {
+                let suits = |node| self.can_promote_beside(index, node);
+                candidates.sort_by_cached_key(|it| !node_of(it).is_some_and(suits));
+            }
+        }
     }
 
-    /// Whether locations ban a dependent's promoted role from all nodes that match `node`.
-    fn bans_promotion_beside(&self, index: ColocationIdx, node: NodeIdx) -> bool {
+    fn is_promotion_banned(&self, clone: RscIdx, node: NodeIdx) -> bool {
+        let locations = self.locations.of(clone).iter().map(|it| &self.locations[*it]);
+        let mut scores = locations.filter_map(|it| it.promotion_score(self.cluster, clone, node));
+        scores.any(|score| score <= -INFINITY)
+    }
+
+    /// Whether a dependent with influence is banned from the promoted role beside a node.
+    fn is_banned_beside(&self, index: ColocationIdx, node: NodeIdx) -> bool {
         let dependent = self.colocations[index].dependent;
-        let is_banned = |it: &NodeIdx| {
-            self.locations.of(dependent).iter().any(|location| {
-                let score = self.locations[*location].promotion_score(self.cluster, dependent, *it);
-                score.is_some_and(|score| score <= -INFINITY)
-            })
-        };
         let nodes = self.cluster.node_order.iter();
-        let mut matching = nodes.filter(|it| self.is_beside(index, **it, node)).peekable();
-        self.has_influence(index, None) && matching.peek().is_some() && matching.all(is_banned)
+        let mut matching = nodes.filter(|it| self.is_beside(index, **it, node));
+        self.has_influence(index, None)
+            && matching.all(|it| self.is_promotion_banned(dependent, *it))
+    }
+
+    /// Whether a dependent has a healthy instance with a promotion score beside a node.
+    fn can_promote_beside(&self, index: ColocationIdx, node: NodeIdx) -> bool {
+        let dependent = self.colocations[index].dependent;
+        self.cluster[dependent].children.iter().any(|&instance| {
+            let suits = |own: &NodeIdx| {
+                self.is_beside(index, *own, node)
+                    && !self.is_promotion_banned(dependent, *own)
+                    && self.offers_promotion(instance, *own)
+            };
+            self.cluster.state(instance, false) == Role::Unknown
+                && is_fully_managed(self.cluster, instance)
+                && !self.cluster.any_has(instance, RscFlags::FAILED)
+                && self.cluster.locations(instance, LocationKind::Current).iter().any(suits)
+        })
     }
 
     fn has_unmanaged_promotion_beside(&self, index: ColocationIdx, node: NodeIdx) -> bool {

@@ -94,7 +94,9 @@ fn a_primary_follows_the_ban_of_its_dependents_promoted_role() {
         .ran(0, "log", "promote", 0)
         .ran(1, "log", "start", 0);
     assert!(!does(&small, "log_promote"));
-    assert!(does(&small.status(PLANNED), "log_promote_0 two"));
+    let small = small.status(PLANNED);
+    assert!(does(&small, "log_promote_0 two"));
+    assert!(!does(&small.constraint(&location("logs", "two", "-INFINITY")), "db_demote"));
 }
 
 /// [SCHED-111]

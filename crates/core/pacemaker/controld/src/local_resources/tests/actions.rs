@@ -208,6 +208,44 @@ fn a_failure_is_marked_from_its_recovery_until_the_next_one() {
     }
 }
 
+/// [LRM-19]
+#[test]
+fn an_ignored_failure_ends_with_its_monitor() {
+    for (policy, is_marked) in [("ignore", true), ("block", false)] {
+        let mut bench = Bench::new().running();
+        bench.execute("monitor", &format!("CRM_meta_interval='10000' CRM_meta_on_fail='{policy}'"));
+        bench.exit_agent(1);
+        bench.execute("cancel", "CRM_meta_operation='monitor' CRM_meta_interval='10000'");
+        let history = bench.resources.history(bench.now);
+        let mut elements = history.0.root().descendants();
+        assert_eq!(elements.any(|it| it.attr(cib_status::RECOVERED).is_some()), is_marked);
+    }
+}
+
+/// [LRM-20]
+#[test]
+fn a_failure_is_recorded_again_if_a_harmless_one_has_replaced_it() {
+    for (more, code, last) in
+        [("", 1, "0:1"), ("", 190, "0:7"), ("CRM_meta_on_fail='ignore'", 1, "0:7")]
+    {
+        let mut bench = Bench::new().running();
+        bench.execute("monitor", "CRM_meta_interval='60000'");
+        bench.exit_agent(7);
+        bench.execute("monitor", &format!("CRM_meta_interval='10000' {more}"));
+        bench.exit_agent(code);
+        let recorded = bench.outputs().pop().unwrap();
+        assert!(recorded.contains(&format!("web_last_failure_0 monitor {last}")), "{recorded}");
+        bench.advance(10_000);
+        bench.exit_agent(0);
+        let recorded = bench.outputs().pop().unwrap();
+        assert_eq!(
+            recorded.contains("web_last_failure_0 monitor 0:7"),
+            last == "0:1",
+            "{recorded}"
+        );
+    }
+}
+
 #[test]
 fn notifications_are_answered_and_never_recorded() {
     let mut bench = Bench::new().running();
