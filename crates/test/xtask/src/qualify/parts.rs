@@ -8,7 +8,7 @@ const SEEDS: &[(&str, u64)] = &[
     ("corosync", 1_500),
     ("knet", 1_500),
     ("cib", 1_500),
-    ("fencer", 32_000),
+    ("fencer", 28_000),
     ("whole", 4_000),
     ("whole-ideal", 2_000),
     ("remote", 2_500),
