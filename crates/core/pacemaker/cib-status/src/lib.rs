@@ -13,7 +13,8 @@ mod verdict;
 
 pub use edit::{add, set};
 pub use entry::{
-    ClaimEntry, Entry, MAY_BE_PROMOTED, RECORDED_TIME, RECOVERED, REMOVED_RESOURCES, failure_mark,
+    ClaimEntry, Entry, MAY_BE_PROMOTED, RECORDED_TIME, RECOVERED, REMOVED_RESOURCES, RESTARTED,
+    failure_mark,
 };
 pub use history::{EXPECTED_ARRIVAL, History, MIGRATING_TO, OwedNotification};
 pub use node::{

@@ -101,9 +101,19 @@ impl HistoryEntry {
 
     /// [LRM-19] Whether this is a failure that its node has marked as recovered.
     pub fn is_recovered(&self) -> bool {
-        let mark = self.element.get().parent().and_then(|it| it.attr(cib_status::RECOVERED));
-        let is_own = |(mark, time)| mark == cib_status::failure_mark(self.call_id, time);
-        self.is_last_failure && mark.zip(self.recorded_change()).is_some_and(is_own)
+        self.recovery_suffix().is_some()
+    }
+
+    /// [LRM-19] Whether this is a failure after which its node has started the resource again.
+    pub(crate) fn is_restarted(&self) -> bool {
+        self.recovery_suffix() == Some(cib_status::RESTARTED)
+    }
+
+    fn recovery_suffix(&self) -> Option<&str> {
+        let history = self.element.get().parent().filter(|_| self.is_last_failure)?;
+        let mark = history.attr(cib_status::RECOVERED)?;
+        let own = cib_status::failure_mark(self.call_id, self.recorded_change()?);
+        mark.strip_prefix(&own).filter(|suffix| ["", cib_status::RESTARTED].contains(suffix))
     }
 
     /// The time to show for this entry. The planner may have advanced

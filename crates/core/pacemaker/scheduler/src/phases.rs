@@ -49,7 +49,8 @@ pub(crate) fn run(
 
     // Assignment.
     let mut score_log = ScoreLog::new(log_options);
-    assign_resources(cluster, &mut constraints, exclusions, &mut score_log);
+    let yielded_promotions =
+        assign_resources(cluster, &mut constraints, exclusions, &mut score_log);
 
     // Actions.
     let orderings = &mut constraints.orderings;
@@ -82,7 +83,13 @@ pub(crate) fn run(
     let (graph, dropped) = create_graph(cluster, &notifications, &claim_probes, &mut tallies);
 
     let score_log = score_log.finish(cluster);
-    let diagnostics = Diagnostics { held_actions, unpaired, dropped, ..Diagnostics::default() };
+    let diagnostics = Diagnostics {
+        held_actions,
+        unpaired,
+        dropped,
+        yielded_promotions,
+        ..Diagnostics::default()
+    };
     Plan { cluster: model, constraints, graph, score_log, diagnostics }
 }
 

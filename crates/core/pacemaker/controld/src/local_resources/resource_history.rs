@@ -14,6 +14,8 @@ pub(crate) struct ResourceHistory {
     pub(crate) failed: Option<Op>,
     /// Whether the resource has recovered since the last failure, even if that has been cleared.
     pub(crate) has_recovered: bool,
+    /// Whether a start has succeeded since the last failure.
+    pub(crate) has_restarted: bool,
     /// The last non-recurring action, even if it failed. A failed action may have changed the
     /// resource, so it stays here when its failure is cleared.
     pub(crate) last: Option<Op>,
@@ -56,8 +58,12 @@ impl ResourceHistory {
             return self.has_recovered.then(String::new);
         }
         let failure = self.failed.as_ref().filter(|it| !(it.is_probe() && found_active(it)))?;
-        (self.has_recovered || result.is_some_and(|it| self.ends_failure(it)))
-            .then(|| cib_status::failure_mark(failure.call_id, failure.recorded_change_s()))
+        let ending = result.filter(|it| self.ends_failure(it));
+        let has_restarted = self.has_restarted || ending.is_some_and(|it| it.action == Task::Start);
+        let suffix = if has_restarted { cib_status::RESTARTED } else { "" };
+        (self.has_recovered || ending.is_some()).then(|| {
+            cib_status::failure_mark(failure.call_id, failure.recorded_change_s()) + suffix
+        })
     }
 
     /// Whether the scheduler takes a result that has not failed for the end of the last failure.
@@ -77,15 +83,20 @@ impl ResourceHistory {
         self.recurring.iter().find(|it| needs_recovery(it) && it.op_key() != last.op_key())
     }
 
+    pub(crate) fn set_failure(&mut self, failure: Op) {
+        (self.failed, self.has_recovered, self.has_restarted) = (Some(failure), false, false);
+    }
+
     pub(crate) fn update(&mut self, op: &Op) {
         self.last_call = op.call_id;
         if op.is_cancelled() && op.interval_ms > 0 {
             return self.drop_recurring(op);
         }
         if op.has_failed() {
-            (self.failed, self.has_recovered) = (Some(op.clone()), false);
-        } else {
-            self.has_recovered |= self.ends_failure(op);
+            self.set_failure(op.clone());
+        } else if self.ends_failure(op) {
+            self.has_recovered = true;
+            self.has_restarted |= op.action == Task::Start;
         }
         if op.interval_ms == 0 && !op.is_cancelled() {
             self.last = Some(op.clone());

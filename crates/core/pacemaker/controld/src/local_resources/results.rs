@@ -96,7 +96,7 @@ impl LocalResources {
         let Some(failure) = history.and_then(|it| it.displaced_failure()).cloned() else { return };
         self.write_entry(&failure, agent, 0);
         if let Some(history) = self.history.get_mut(&latest.rsc) {
-            (history.failed, history.has_recovered) = (Some(failure), false);
+            history.set_failure(failure);
         }
     }
 

@@ -286,6 +286,10 @@ impl Cluster {
         let meta = self.op_meta(rsc, Some(node), &op.task, interval_ms, config);
         let configured = crate::attributes::get_attr(&meta, "on-fail");
         let on_fail = self.parse_on_fail(rsc, &op.task, interval_ms, configured);
+        // [LRM-19] These responses prevent a restart, so they were configured after it.
+        let is_late = matches!(on_fail, OnFail::Stop | OnFail::Standby | OnFail::Fence)
+            && self.histories[op.entry].is_restarted();
+        let on_fail = if is_late { OnFail::Restart } else { on_fail };
         let role = self.role_after_failure(rsc, &op.task, on_fail, &meta);
         // [REM-12] These responses repeat the stop, which cannot succeed without a connection. The
         // connection's recovery in turn waits for the stop.

@@ -20,7 +20,7 @@ impl Assigner<'_> {
     /// [SCHED-22] The instances in the order in which they are offered the promoted role. Those
     /// that an interleaved order will keep from running come last. [SCHED-52] Of the others, those
     /// with a pinned promotion come first, and [SCHED-111] those that hinder a dependent last.
-    pub(super) fn promotion_candidates(&self, clone: RscIdx) -> Vec<RscIdx> {
+    pub(super) fn promotion_candidates(&mut self, clone: RscIdx) -> Vec<RscIdx> {
         let mut instances = self.cluster[clone].children.clone();
         self.rank_for_dependents(clone, &mut instances);
         for pins in [&self.exclusions.pins, &self.exclusions.kept_promotions] {

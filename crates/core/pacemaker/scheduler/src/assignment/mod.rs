@@ -46,19 +46,23 @@ use crate::score_log::ScoreLog;
 ///
 /// Of the constraints, only the colocations change: the connection of a bundle replica on a remote
 /// node is colocated with that node's connection.
+///
+/// Returns the clones whose promotion has yielded to a dependent, with that colocation (SCHED-111).
 pub(crate) fn assign_resources(
     cluster: &mut Cluster,
     constraints: &mut Constraints,
     exclusions: &Exclusions,
     score_log: &mut ScoreLog,
-) {
+) -> BTreeMap<RscIdx, ColocationIdx> {
     let mut assigner = Assigner::new(cluster, constraints, exclusions, score_log);
     assigner.assign_all();
     debug_assert!(assigner.group_tail.is_none(), "every group's assignment has completed");
+    let yielded_promotions = assigner.yielded_promotions;
     debug_assert!(
         cluster.resources.iter().all(|resource| !resource.is(RscFlags::ASSIGNING)),
         "every assignment that has begun has completed"
     );
+    yielded_promotions
 }
 
 struct Assigner<'a> {
@@ -81,6 +85,7 @@ struct Assigner<'a> {
     own_scores: BTreeMap<RscIdx, NodeTable>,
     /// The instances that a colocation forbids to be unpromoted on their nodes (SCHED-90).
     only_promotable: BTreeMap<RscIdx, ColocationIdx>,
+    yielded_promotions: BTreeMap<RscIdx, ColocationIdx>,
 }
 
 impl<'a> Assigner<'a> {
@@ -106,6 +111,7 @@ impl<'a> Assigner<'a> {
             has_rolled_back: false,
             own_scores: BTreeMap::new(),
             only_promotable: BTreeMap::new(),
+            yielded_promotions: BTreeMap::new(),
         }
     }
 

@@ -63,7 +63,7 @@ impl Assigner<'_> {
 
     /// [SCHED-111] Reorders the candidates for promotion, so that the promoted role avoids a
     /// dependent that the cluster cannot demote, and makes way for one that is banned beside it.
-    pub(super) fn rank_for_dependents(&self, clone: RscIdx, candidates: &mut [RscIdx]) {
+    pub(super) fn rank_for_dependents(&mut self, clone: RscIdx, candidates: &mut [RscIdx]) {
         // An instance that the cluster cannot demote must keep its rank.
         if !self.cluster.verdict.is_planned || !is_fully_managed(self.cluster, clone) {
             return;
@@ -74,13 +74,20 @@ impl Assigner<'_> {
             if [dependent_role, primary_role] != [Role::Promoted; 2] {
                 continue;
             }
-            let best = candidates.first().and_then(node_of);
+            let best = candidates.first().copied();
+            let may_yield = |it: RscIdx| {
+                self.cluster[it].sort_index < INFINITY
+                    && node_of(&it).is_some_and(|node| self.is_banned_beside(index, node))
+            };
             if score <= -INFINITY {
                 let is_taken = |node| self.has_unmanaged_promotion_beside(index, node);
                 candidates.sort_by_cached_key(|it| node_of(it).is_some_and(is_taken));
-            } else if score >= INFINITY && best.is_some_and(|it| self.is_banned_beside(index, it)) {
+            } else if score >= INFINITY && best.is_some_and(may_yield) {
                 let suits = |node| self.can_promote_beside(index, node);
                 candidates.sort_by_cached_key(|it| !node_of(it).is_some_and(suits));
+            }
+            if candidates.first().copied() != best {
+                self.yielded_promotions.insert(clone, index);
             }
         }
     }

@@ -106,7 +106,8 @@ impl Plan {
         let score = self[self.instance_of(rsc)].sort_index;
         if score >= 0 {
             let wins = self.promotion_scores(self.uber_parent(rsc), true).any(|it| it < score);
-            found.extend(self.withheld_switchover(rsc).filter(|_| wins));
+            let causes = [self.withheld_switchover(rsc), self.yielded_promotion(rsc)];
+            found.extend(causes.into_iter().flatten().filter(|_| wins));
             return found;
         }
         let terms = self.promotion_terms(rsc, node).into_iter();
@@ -118,6 +119,19 @@ impl Plan {
             found.extend(self.last_failure_cause(rsc, node).cloned());
         }
         found
+    }
+
+    /// [SCHED-111] The cause, if a dependent has kept the best instance of a clone from its promotion.
+    fn yielded_promotion(&self, rsc: RscIdx) -> Option<Cause> {
+        let index = *self.diagnostics.yielded_promotions.get(&self.uber_parent(rsc))?;
+        let colocations = &self.constraints.colocations;
+        let cause = causes::colocation_cause(self, colocations, index);
+        let id = &self[colocations[index].dependent].id;
+        let obstacle = match colocations[index].score > 0 {
+            true => format!("{id} is banned from the promoted role on that node"),
+            false => format!("{id} is promoted on that node and unmanaged"),
+        };
+        Some(Cause { text: format!("{} applies, and {obstacle}", cause.text), ..cause })
     }
 
     /// [SCHED-52] The cause, if the promotion of an instance's clone stays against the scores.

@@ -16,7 +16,7 @@ use transition::Graph;
 use crate::causes::from_hold;
 use crate::changes::{NodeChange, ResourceChange, node_changes, resource_changes};
 use crate::common::nodes::fencing_hold;
-use crate::constraints::Constraints;
+use crate::constraints::{ColocationIdx, Constraints};
 use crate::exclusions::BlockedAssignment;
 use crate::ordering::holds::HeldActions;
 use crate::score_log::ScoreLogEntry;
@@ -46,6 +46,8 @@ pub(crate) struct Diagnostics {
     pub(crate) dropped: Vec<ActionIdx>,
     /// The clones whose switchover is withheld (SCHED-52), each with a resource that it would stop.
     pub(crate) kept_promotions: BTreeMap<RscIdx, Option<RscIdx>>,
+    /// [SCHED-111] The clones whose promotion has yielded to a dependent, with that colocation.
+    pub(crate) yielded_promotions: BTreeMap<RscIdx, ColocationIdx>,
     /// The actions that are in an ordering loop or wait for one. Only an explanation computes this.
     pub(crate) deadlocked: OnceCell<BTreeSet<ActionIdx>>,
 }

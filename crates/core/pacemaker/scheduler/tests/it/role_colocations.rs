@@ -96,6 +96,8 @@ fn a_primary_follows_the_ban_of_its_dependents_promoted_role() {
     assert!(!does(&small, "log_promote"));
     let small = small.status(PLANNED);
     assert!(does(&small, "log_promote_0 two"));
+    let summary = crate::summaries::text(&small, "db:0").concat();
+    assert!(summary.contains("logs is banned from the promoted role on that node"), "{summary}");
     assert!(!does(&small.constraint(&location("logs", "two", "-INFINITY")), "db_demote"));
 }
 

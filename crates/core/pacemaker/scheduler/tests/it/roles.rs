@@ -475,16 +475,23 @@ fn an_instance_is_promoted_although_a_one_way_order_blocks_the_start_of_its_peer
 /// [LRM-19]
 #[test]
 fn a_demotion_does_not_revive_a_recovered_failure() {
-    let restarts = |mark: &str| {
+    let stops = |mark: &str, on_fail: &str| {
         let failure = "<lrm_rsc_op id='db_last_failure_0' operation='monitor' interval='10000'
             operation_key='db_monitor_10000' call-id='2' rc-code='7' op-status='0' last-rc-change='50'
             transition-key='2:1:8:0f0f0f0f-0000-0000-0000-000000000000'/></lrm_resource>";
         let demotion =
             entry("db", "demote", 0).replace("class", &format!("recovered='{mark}' class"));
         let small = cluster(1)
-            .resource(&database(("notify", "false")))
+            .resource(
+                &database(("notify", "false"))
+                    .replace("id='p'", &format!("id='p' on-fail='{on_fail}'")),
+            )
             .history(0, demotion.replace("</lrm_resource>", failure));
         does(&small, "db_stop")
     };
-    assert_eq!(["", "1:50", "2:49", "2:50"].map(restarts), [true, true, true, false]);
+    assert_eq!(
+        ["", "1:50", "2:500", "2:50"].map(|it| stops(it, "restart")),
+        [true, true, true, false]
+    );
+    assert_eq!(["2:50", "2:50:restarted"].map(|it| stops(it, "stop")), [true, false]);
 }

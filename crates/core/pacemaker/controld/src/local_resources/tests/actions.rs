@@ -188,12 +188,12 @@ fn a_failure_is_marked_from_its_recovery_until_the_next_one() {
     let mut bench = Bench::new().running();
     bench.execute("monitor", "CRM_meta_interval='10000'");
     bench.exit_agent(1);
-    for (task, code, is_recovered) in [
-        ("demote", 0, false),
-        ("stop", 0, true),
-        ("start", 0, true),
-        ("demote", 0, true),
-        ("promote", 1, false),
+    for (task, code, suffix) in [
+        ("demote", 0, None),
+        ("stop", 0, Some("")),
+        ("start", 0, Some(":restarted")),
+        ("demote", 0, Some(":restarted")),
+        ("promote", 1, None),
     ] {
         bench.execute(task, "");
         bench.complete_metadata(super::bench::AGENT);
@@ -204,7 +204,8 @@ fn a_failure_is_marked_from_its_recovery_until_the_next_one() {
         let failure = history.last_failure().unwrap().0;
         let mark =
             ["call-id", "last-rc-change"].map(|it| failure.attr(it).unwrap_or("0")).join(":");
-        assert_eq!(history.0.attr(cib_status::RECOVERED), is_recovered.then_some(&*mark), "{task}");
+        let expected = suffix.map(|it| mark + it);
+        assert_eq!(history.0.attr(cib_status::RECOVERED), expected.as_deref(), "{task}");
     }
 }
 
