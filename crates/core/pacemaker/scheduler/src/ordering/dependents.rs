@@ -15,6 +15,7 @@ use super::inputs_through;
 use super::migration::cancel_migration;
 use super::roles::{
     loses_role, primitives_in_role, resource_and_role, role_ended_by, stays_active,
+    stays_without_role,
 };
 use crate::common::graph_filter::belongs_in_graph;
 use crate::common::remote::stays_disconnected;
@@ -38,6 +39,12 @@ pub(super) fn interrupt_dependents(cluster: &mut Cluster, orderings: &Orderings)
         .collect();
     let mut has_changed = false;
     for ((dependent, role), (prerequisite, needed)) in reversed {
+        if role == Role::Promoted
+            && cluster.verdict.is_planned
+            && stays_without_role(cluster, prerequisite, needed)
+        {
+            has_changed |= demote_blocked_instances(cluster, dependent);
+        }
         let interleaves = cluster[dependent].kind() == ResourceKind::Clone
             && cluster[prerequisite].kind() == ResourceKind::Clone
             && is_true(cluster[dependent].meta("interleave"));
@@ -69,6 +76,18 @@ pub(super) fn interrupt_dependents(cluster: &mut Cluster, orderings: &Orderings)
         }
     }
     has_changed
+}
+
+/// Demotes the instances whose promotion an order would block now. Unlike a blocked start, a
+/// blocked promotion does not end its role by itself. Returns whether a demotion was optional before.
+fn demote_blocked_instances(cluster: &mut Cluster, dependent: RscIdx) -> bool {
+    let mut instances = primitives_in_role(cluster, dependent, Role::Promoted);
+    instances.retain(|rsc| {
+        let promote = cluster.latest_action(*rsc, &Task::Promote, None);
+        cluster[*rsc].is(RscFlags::MANAGED)
+            && promote.is_some_and(|idx| !cluster.actions[idx].is(RUNNABLE))
+    });
+    instances.into_iter().filter(|rsc| require_demotion(cluster, *rsc)).count() > 0
 }
 
 /// Requires the demotion of an instance that was to stay promoted, and its promotion afterwards.

@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 
 use pcmk_types::Task;
 use pcmk_types::score::INFINITY;
-use sched_model::{ActionFlags, ActionIdx, Cluster, ResourceKind, Role, RscFlags, RscIdx};
+use sched_model::{ActionFlags, ActionIdx, Cluster, Role, RscFlags, RscIdx};
 
 use super::order_unless_loop;
-use super::roles::{primitives_in_role, resource_and_role};
+use super::roles::{has_role, primitives_in_role, resource_and_role};
 use crate::common::graph_filter::belongs_in_graph;
 use crate::common::resources::{lineage, primitives};
 use crate::constraints::{ColocationLists, Colocations, Orderings};
@@ -52,16 +52,6 @@ pub(super) fn order_returns_after_dependents(cluster: &mut Cluster, orderings: &
                 returns.iter().for_each(|then| order_unless_loop(cluster, first, *then));
             }
         }
-    }
-}
-
-/// Whether all members of a group, or any instance of another collective, currently have a role.
-fn has_role(cluster: &Cluster, rsc: RscIdx, role: Role) -> bool {
-    let mut children = cluster[rsc].children.iter().map(|child| has_role(cluster, *child, role));
-    match cluster[rsc].kind() {
-        ResourceKind::Group => children.all(|it| it),
-        ResourceKind::Clone => children.any(|it| it),
-        _ => !primitives_in_role(cluster, rsc, role).is_empty(),
     }
 }
 

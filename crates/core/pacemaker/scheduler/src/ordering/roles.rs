@@ -1,7 +1,7 @@
 //! Queries about the roles that resources keep, gain and lose in a transition.
 
 use pcmk_types::Task;
-use sched_model::{ActionFlags, Cluster, NodeIdx, ResourceKind, Role, RscIdx};
+use sched_model::{ActionFlags, ActionIdx, Cluster, NodeIdx, ResourceKind, Role, RscIdx};
 
 use crate::common::resources::instances_of;
 use crate::constraints::Endpoint;
@@ -71,6 +71,37 @@ pub(super) fn loses_role(
         .filter(|members| members.iter().any(counts))
         .peekable();
     holders.peek().is_some() && holders.all(|members| members.iter().any(goes_down))
+}
+
+/// Whether all members of a group, or any instance of another collective, currently have a role.
+pub(super) fn has_role(cluster: &Cluster, rsc: RscIdx, role: Role) -> bool {
+    let mut children = cluster[rsc].children.iter().map(|child| has_role(cluster, *child, role));
+    match cluster[rsc].kind() {
+        ResourceKind::Group => children.all(|it| it),
+        ResourceKind::Clone => children.any(|it| it),
+        _ => !primitives_in_role(cluster, rsc, role).is_empty(),
+    }
+}
+
+/// Whether a resource lacks a role, is assigned without it, and is not about to be probed.
+pub(super) fn stays_without_role(cluster: &Cluster, rsc: RscIdx, role: Role) -> bool {
+    fn may_get(cluster: &Cluster, rsc: RscIdx, role: Role) -> bool {
+        let resource = &cluster[rsc];
+        let is_probe = |idx: &ActionIdx| {
+            let action = &cluster.actions[*idx];
+            action.task == Task::Monitor && !action.is_recurring() && !action.is(OPTIONAL)
+        };
+        let mut children = resource.children.iter().map(|child| may_get(cluster, *child, role));
+        match resource.kind() {
+            ResourceKind::Primitive => {
+                resource.assigned.is_some() && resource.next_role >= role
+                    || resource.actions.iter().any(is_probe)
+            }
+            ResourceKind::Group => children.all(|it| it),
+            ResourceKind::Clone | ResourceKind::Bundle => children.any(|it| it),
+        }
+    }
+    !has_role(cluster, rsc, role) && !may_get(cluster, rsc, role)
 }
 
 /// The active primitives of a resource that currently have at least this role.

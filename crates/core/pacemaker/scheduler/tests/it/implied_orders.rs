@@ -232,3 +232,24 @@ fn a_pending_start_precedes_a_start_that_it_is_serialized_with() {
         assert_sequence(&small.status(PLANNED), &["db_start_0", "app_start_0"]);
     }
 }
+
+/// [SCHED-18]
+#[test]
+fn an_instance_is_demoted_if_its_prerequisite_is_down_and_cannot_start() {
+    let small = |is_probed: bool| {
+        let small = TestCluster::of(1)
+            .resource(&collective("clone", "dbs", &[PROMOTABLE], &primitive("db", &[], "")))
+            .primitive("disk", &[], "")
+            .constraint(&ban("disk", "one"))
+            .constraint("<rsc_order id='o' first='disk' then='dbs' then-action='promote'/>")
+            .attribute(0, "master-db", "10")
+            .ran(0, "db", "promote", 0);
+        if is_probed { small.ran(0, "disk", "monitor", 7) } else { small }
+    };
+    assert!(!does(&small(true), "db_demote"));
+    assert!(!does(&small(false).status(PLANNED), "db_demote"));
+    let planned = small(true).status(PLANNED);
+    assert!(
+        does(&planned, "db_demote") && !does(&planned, "db_promote") && !does(&planned, "db_stop")
+    );
+}

@@ -5,7 +5,7 @@ use pcmk_types::score::INFINITY;
 use sansio::observe::Node;
 
 use super::{Checker, Partition, Violation};
-use crate::stacks::whole::generated::config::{Colocation, Member, Role, SITE};
+use crate::stacks::whole::generated::config::{Colocation, Member, Role, SITE, Verb};
 
 pub(super) fn check(partition: &Partition<'_>, member: Member<'_>) -> Vec<Violation> {
     let id = member.id();
@@ -31,6 +31,10 @@ pub(super) fn check(partition: &Partition<'_>, member: Member<'_>) -> Vec<Violat
             (Checker::Ban, is_stale.then(|| "with an outdated parameter".into())),
             (Checker::Colocation, colocation(partition, member, node, role)),
             (Checker::Order, lacks_alternative.then(|| "without any of its set".into())),
+            (
+                Checker::Order,
+                promoted_without(partition, member).filter(|_| role == Role::Promoted),
+            ),
             (Checker::Ticket, lacks_ticket.then(|| "without its ticket".into())),
             (Checker::QuorumLoss, lacks_quorum.then(|| "without quorum".into())),
         ] {
@@ -65,6 +69,20 @@ pub(super) fn ban(member: Member<'_>, node: Node, role: Role) -> Option<&'static
         (config.is_on(&STOP_ALL_RESOURCES), "despite stop-all-resources"),
     ];
     reasons.into_iter().find(|(holds, _)| *holds).map(|(_, reason)| reason)
+}
+
+/// A prerequisite of the promoted role that has no instance in the required role.
+fn promoted_without(partition: &Partition<'_>, member: Member<'_>) -> Option<String> {
+    let orders = member.config.orders();
+    let mut orders = orders
+        .iter()
+        .filter(|it| it.is_symmetrical && it.then.0 == Verb::Promote && member.is_in(&it.then.1));
+    orders.find_map(|order| {
+        let role = order.first.0.role();
+        let mut firsts = member.config.members_of(&order.first.1);
+        let first = firsts.find(|it| partition.truth.serving(it.id(), role).is_empty())?;
+        Some(format!("without its prerequisite {}:{role:?}", first.id()))
+    })
 }
 
 fn colocation(
