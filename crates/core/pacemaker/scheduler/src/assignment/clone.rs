@@ -100,6 +100,10 @@ impl Assigner<'_> {
         if colocation.dependent_role == Role::Promoted && self.cluster.verdict.is_planned {
             return self.forbid_promotion_without(dependent, &[], &colocation);
         }
+        // An unmanaged instance keeps its role, and so must count for `promoted-max`.
+        if self.cluster.verdict.is_planned && !self.cluster[dependent].is(RscFlags::MANAGED) {
+            return 0;
+        }
         if self.cluster[colocation.primary].kind() == ResourceKind::Clone {
             self.cluster.reports.daemon_notice("pcmk__clone_apply_coloc_score", || {
                 let [id, clone] = [dependent, colocation.primary].map(|it| &self.cluster[it].id);

@@ -75,6 +75,10 @@ impl Assigner<'_> {
     /// primaries come before the dependents in `with_this`.
     pub(super) fn apply_all_colocations(&mut self, rsc: RscIdx, with_this: &[ColocationIdx]) {
         let mut this_with = self.guiding_colocations(rsc);
+        // [SCHED-90] A colocation of the promoted role may choose only among the nodes that remain.
+        if self.cluster.verdict.is_planned {
+            this_with.sort_by_key(|it| self.colocations[*it].dependent_role == Role::Promoted);
+        }
         for mandatory in [true, false] {
             let fits = |this: &Self, index: &ColocationIdx| {
                 (this.colocations[*index].score.abs() >= INFINITY) == mandatory

@@ -166,3 +166,20 @@ fn a_dependent_of_the_unpromoted_role_does_not_decide_a_tie() {
     assert!(promotion(0).is_some());
     assert_eq!(promotion(0), promotion(1));
 }
+
+/// [SCHED-90]
+#[test]
+fn an_unmanaged_promoted_instance_without_a_partner_prevents_another_promotion() {
+    let small = without_probes(2)
+        .resource(&promotable("db", ("interleave", "true")))
+        .resource(&collective("clone", "disks", &[], &primitive("disk", &[], "")))
+        .constraint(&colocation("dbs", "disks", "score='INFINITY'"))
+        .attribute(0, "maintenance", "true")
+        .attribute(0, "master-db", "10")
+        .attribute(1, "master-db", "5")
+        .ran(0, "db", "promote", 0)
+        .ran(1, "db", "start", 0)
+        .ran(1, "disk", "start", 0);
+    assert!(does(&small, "db_promote"));
+    assert!(!does(&small.status(PLANNED), "db_promote"));
+}

@@ -10,6 +10,8 @@ fn the_guarantees_hold_for_constraints_with_roles() {
         (4188, "[SCHED-110] a colocation by site names a tag"),
         (4960, "[SCHED-95] a dependent of the unpromoted role starts before the promotion"),
         (5170, "[SCHED-111] a dependent is banned from a promoted instance in maintenance"),
+        (10_214, "[SCHED-90] a blocked promoted instance loses its interleaved partner"),
+        (11_316, "[SCHED-90] an instance has one node left, on which it cannot be promoted"),
     ] {
         let case = draw::constraints_case(seed, draw::node_count(seed));
         assert_eq!(verdict(&case, &case.config), None, "{situation}");
