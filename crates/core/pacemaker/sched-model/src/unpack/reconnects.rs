@@ -2,6 +2,7 @@
 
 use crate::cluster::Cluster;
 use crate::flags::RscFlags;
+use crate::history::RscHistory;
 use crate::ids::{NodeIdx, RscIdx};
 
 impl Cluster {
@@ -16,6 +17,7 @@ impl Cluster {
                 && !connection.is(RscFlags::FAILED)
                 && !container.running_on.is_empty()
                 && container.running_on.iter().all(is_healthy)
+                && !container.running_on.iter().any(|host| self.has_ended_in_failure(guest, *host))
                 && !container.is(RscFlags::FAILED)
         });
         let applies = may_reconnect
@@ -23,6 +25,14 @@ impl Cluster {
             && !self.is_bundle_node(guest);
         self.awaiting_reconnect.extend(applies.then_some((guest, rsc)));
         applies
+    }
+
+    /// Whether a guest's connection has failed on a host, and has not been started there since. Its
+    /// stop is then the first step of the guest's recovery.
+    fn has_ended_in_failure(&self, guest: NodeIdx, host: NodeIdx) -> bool {
+        let histories = self.histories.for_resource(&self[host].name, &self[guest].name);
+        let mut entries = histories.flat_map(RscHistory::entries).map(|it| &self.histories[it]);
+        entries.any(|it| it.is_last_failure && !it.is_probe() && !it.is_restarted())
     }
 
     /// Whether a guest without a connection is presumed to be running its resources.

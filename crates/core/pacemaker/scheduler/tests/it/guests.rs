@@ -18,11 +18,15 @@ fn with_fencing(small: TestCluster) -> TestCluster {
 }
 
 fn guest_with(history: &str, task: &str, planner: &str) -> TestCluster {
+    guest_connected_by(connection("guest", task, 0), history, planner)
+}
+
+fn guest_connected_by(connection: String, history: &str, planner: &str) -> TestCluster {
     without_probes(2)
         .primitive("vm", &[("remote-node", "guest"), ("allow-migrate", "true")], "")
         .primitive("app", &[], "")
         .constraint(&location("app", "guest", "100"))
-        .history(0, connection("guest", task, 0))
+        .history(0, connection)
         .status(&format!(
             "<node_state id='guest' uname='guest' remote_node='true' in_ccm='true'><lrm id='guest'>\
              <lrm_resources>{history}</lrm_resources></lrm></node_state>{planner}"
@@ -65,6 +69,23 @@ fn a_guest_without_a_connection_is_fenced_only_if_its_machine_must_stop() {
     assert!(is_sequence(&banned, &["vm_stop_0", "stonith-guest-off", "app_start_0"]));
     let moved = small(PLANNED).constraint(&ban("app", "guest"));
     assert!(is_sequence(&moved, &["guest_start_0", "app_stop_0", "app_start_0"]));
+}
+
+/// [SCHED-106]
+#[test]
+fn a_guests_recovery_continues_after_the_stop_of_its_failed_connection() {
+    let failure = "<lrm_rsc_op id='guest_last_failure_0' operation='monitor' interval='30000'
+        operation_key='guest_monitor_30000' call-id='2' rc-code='1' op-status='0' last-rc-change='50'
+        transition-key='2:1:0:0f0f0f0f-0000-0000-0000-000000000000'/></lrm_resource>";
+    let restarts = |mark: &str| {
+        let stopped = connection("guest", "stop", 0)
+            .replace("class", &format!("recovered='{mark}' class"))
+            .replace("</lrm_resource>", failure);
+        let small = guest_connected_by(stopped, &entry("app", "start", 0), PLANNED);
+        let small = with_fencing(small).constraint(&location("vm", "one", "100"));
+        has(&small.ran(0, "vm", "start", 0), "vm_stop_0")
+    };
+    assert_eq!(["2:50", "2:50:restarted"].map(restarts), [true, false]);
 }
 
 /// [SCHED-107]

@@ -88,7 +88,7 @@ impl Generator {
         actions.into_iter().map(|action| Step(Trigger::Settled, action)).collect()
     }
 
-    /// Failures that nobody cleans up, and then switchovers. Each step meets a settled cluster.
+    /// Failures that are not cleaned up, and then switchovers. Each step meets a settled cluster.
     pub(super) fn switchovers_after_failures(&mut self) -> Vec<Step> {
         let mut actions = Vec::new();
         for _ in 0..self.rng.range(1, 3) {
