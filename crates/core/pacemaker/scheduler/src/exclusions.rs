@@ -18,11 +18,16 @@ pub(crate) type Prerequisite = (RscIdx, Role);
 /// An instance or primitive, its assigned node, and the prerequisite that is missing there.
 pub(crate) type BlockedAssignment = (RscIdx, NodeIdx, Prerequisite);
 
+/// For the ID of a primitive's definition and a node, the prerequisite that is missing there.
+pub(crate) type Bans = BTreeMap<(Arc<str>, NodeIdx), Prerequisite>;
+
 /// What an earlier plan for the same input has shown to be impossible.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Exclusions {
-    /// For the ID of a primitive's definition and a node, the prerequisite that is missing there.
-    pub(crate) blocked: BTreeMap<(Arc<str>, NodeIdx), Prerequisite>,
+    /// The nodes on which primitives cannot start.
+    pub(crate) blocked: Bans,
+    /// The nodes on which instances cannot be promoted.
+    pub(crate) unpromotable: Bans,
     /// The top-level resources that may have kept their own prerequisites from running, each with
     /// that prerequisite. They are assigned last.
     pub(crate) deferred: BTreeMap<RscIdx, RscIdx>,
@@ -60,6 +65,24 @@ pub(crate) fn first_primitive(cluster: &Cluster, rsc: RscIdx) -> RscIdx {
     cluster[rsc].children.first().map_or(rsc, |child| first_primitive(cluster, *child))
 }
 
+/// The cause, if `bans` keeps a clone instance from the promoted role on a node.
+pub(crate) fn promotion_ban(
+    cluster: &Cluster,
+    bans: &Bans,
+    instance: RscIdx,
+    node: NodeIdx,
+) -> Option<Cause> {
+    let id = &cluster[first_primitive(cluster, instance)].def.id;
+    let (first, _) = bans.get(&(Arc::clone(id), node))?;
+    Some(missing_prerequisite(cluster, "its promotion", *first))
+}
+
+fn missing_prerequisite(cluster: &Cluster, subject: &str, first: RscIdx) -> Cause {
+    let id = &cluster[first].id;
+    let text = format!("{subject} is ordered after {id}, which lacks the required role");
+    Cause::new("order", text).with_resource_origin(cluster, first).depending_on(Some(first))
+}
+
 /// The placement of each primitive. The instances of an anonymous clone share one entry.
 pub(crate) type Layout = BTreeMap<Arc<str>, Placement>;
 
@@ -87,13 +110,7 @@ pub(crate) fn apply_exclusions(cluster: &mut Cluster, exclusions: &Exclusions) {
         for node in cluster.node_order.clone() {
             let key = (Arc::clone(&cluster[rsc].def.id), node);
             let Some(&(first, _)) = exclusions.blocked.get(&key) else { continue };
-            cluster.set_cause(|cluster| {
-                let id = &cluster[first].id;
-                let text = format!("it is ordered after {id}, which lacks the required role");
-                Cause::new("order", text)
-                    .with_resource_origin(cluster, first)
-                    .depending_on(Some(first))
-            });
+            cluster.set_cause(|cluster| missing_prerequisite(cluster, "it", first));
             cluster.add_score(rsc, node, -INFINITY);
         }
     }

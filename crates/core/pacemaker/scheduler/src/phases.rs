@@ -88,6 +88,7 @@ pub(crate) fn run(
         unpaired,
         dropped,
         yielded_promotions,
+        unpromotable: exclusions.unpromotable.clone(),
         ..Diagnostics::default()
     };
     Plan { cluster: model, constraints, graph, score_log, diagnostics }

@@ -1,7 +1,9 @@
-//! [SCHED-39] Plans again without the starts and migrations that orderings prevent.
+//! [SCHED-39] Plans again without the starts, promotions and migrations that orderings prevent.
 //!
 //! Assignment comes before ordering, so it assigns resources that an ordering then blocks. Such a
 //! resource would take capacity, and attract or repel its dependents, without ever running.
+
+mod promotions;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -12,13 +14,13 @@ use pcmk_types::score::INFINITY;
 use sansio::mutant;
 use sched_model::options::PlacementStrategy;
 use sched_model::{
-    ActionFlags, ActionIdx, Cluster, LocationKind, OrderingFlags, Role, RscFlags, RscIdx,
+    ActionFlags, ActionIdx, Cluster, LocationKind, NodeIdx, OrderingFlags, Role, RscFlags, RscIdx,
 };
 
 use crate::assignment::interleave::{is_partner, missing_partner};
 use crate::common::graph_filter::belongs_in_graph;
 use crate::common::resources::primitives;
-use crate::exclusions::{BlockedAssignment, Exclusions, Prerequisite, first_primitive};
+use crate::exclusions::{Bans, BlockedAssignment, Exclusions, Prerequisite, first_primitive};
 use crate::phases;
 use crate::plan::Plan;
 use crate::score_log::ScoreLogOptions;
@@ -98,7 +100,8 @@ impl Plan {
         let is_awaited = |(first, role): &Prerequisite| {
             *role == Role::Promoted && self[*first].children.iter().any(starts)
         };
-        !exclusions.blocked.is_empty() && exclusions.blocked.values().all(is_awaited)
+        let mut missing = exclusions.blocked.values().chain(exclusions.unpromotable.values());
+        missing.next().is_some_and(is_awaited) && missing.all(is_awaited)
     }
 
     /// Whether this plan needs none of the exclusions to meet the mandatory constraints: they only
@@ -112,30 +115,38 @@ impl Plan {
         exclusions.unmigratable.is_empty()
             && exclusions.restarted.is_empty()
             && exclusions.unreachable.is_empty()
+            && !self.has_role_dependents(&exclusions.unpromotable)
             && !mandatory.any(|it| is_blocked(it.primary) && !is_blocked(it.dependent))
     }
 
-    /// Removes the bans in `exclusions.blocked` whose prerequisite has its role in this plan. The
-    /// affected top-level resources are added to `exclusions.deferred`, so each is readmitted at
-    /// most once.
+    /// Removes the bans whose prerequisite has its role in this plan. The affected top-level
+    /// resources are added to `exclusions.deferred`, so each is readmitted at most once.
     fn readmit(&self, exclusions: &mut Exclusions) {
+        let Exclusions { blocked, unpromotable, deferred, .. } = exclusions;
         let mut readmitted = BTreeMap::new();
-        exclusions.blocked.retain(|(id, node), (first, role)| {
-            let top =
-                self.first_instances.get(id).map(|rsc| self.uber_parent(*rsc)).filter(|top| {
-                    let is_paired = is_partner(self, &self.constraints.orderings, *top, *first);
-                    let serves = |instance: &RscIdx| {
-                        self.location(*instance, LocationKind::Assigned) == Some(*node)
-                            && self.will_have_role(*instance, *role)
-                    };
-                    !exclusions.deferred.contains_key(top)
-                        && self.will_have_role(*first, *role)
-                        && (!is_paired || self[*first].children.iter().any(serves))
+        let mut readmit_from = |bans: &mut Bans| {
+            bans.retain(|(id, node), prerequisite| {
+                let top = self.first_instances.get(id).map(|rsc| self.uber_parent(*rsc));
+                let top = top.filter(|top| {
+                    !deferred.contains_key(top) && self.provides(*prerequisite, *top, *node)
                 });
-            readmitted.extend(top.map(|top| (top, *first)));
-            top.is_none()
-        });
-        exclusions.deferred.extend(readmitted);
+                readmitted.extend(top.map(|top| (top, prerequisite.0)));
+                top.is_none()
+            });
+        };
+        readmit_from(blocked);
+        readmit_from(unpromotable);
+        deferred.extend(readmitted);
+    }
+
+    /// Whether a prerequisite will have the role that `dependent` needs of it on a node.
+    fn provides(&self, (first, role): Prerequisite, dependent: RscIdx, node: NodeIdx) -> bool {
+        let is_paired = is_partner(self, &self.constraints.orderings, dependent, first);
+        let serves = |instance: &RscIdx| {
+            self.location(*instance, LocationKind::Assigned) == Some(node)
+                && self.will_have_role(*instance, role)
+        };
+        self.will_have_role(first, role) && (!is_paired || self[first].children.iter().any(serves))
     }
 
     /// Adds what this plan shows to be impossible to the exclusions that it was computed with.
@@ -186,7 +197,8 @@ impl Plan {
         let mut orders = self.constraints.orderings.iter();
         let has_one_way = orders.any(|it| it.relation.contains(OrderingFlags::ASYMMETRIC));
         if (affects_others || has_one_way) && !mutant::active("SCHED-39/weaken") {
-            blocked.extend(self.blocked_by_orders());
+            let is_stopped = |rsc| self.ends_up_stopped(rsc);
+            blocked.extend(self.blocked_by_orders(&Task::Start, is_stopped));
         }
         // The next plan shows whether a resource that cannot move may stay where it is, and so
         // whether the others are blocked at all.
@@ -195,6 +207,10 @@ impl Plan {
         self.ban_blocked(moving.collect(), exclusions);
         if exclusions.blocked.len() == count {
             self.ban_blocked(blocked, exclusions);
+        }
+        // A new assignment can give a promotion its prerequisite.
+        if exclusions.blocked.len() == count {
+            self.withhold_blocked_promotions(&mut exclusions.unpromotable);
         }
     }
 
@@ -276,9 +292,14 @@ impl Plan {
         blocked.collect()
     }
 
-    /// The assigned primitives that will not run, because a resource that they are ordered after
-    /// will not either. A start that only waits for quorum, a probe or a fencing does not count.
-    fn blocked_by_orders(&self) -> Vec<BlockedAssignment> {
+    /// The assigned primitives whose start or promotion is blocked, because a resource that they are
+    /// ordered after will lack its role. An action that only waits for quorum, a probe or a fencing
+    /// does not count. `lacks_role` tells whether a primitive is then without the action's role.
+    fn blocked_by_orders(
+        &self,
+        task: &Task,
+        lacks_role: impl Fn(RscIdx) -> bool,
+    ) -> Vec<BlockedAssignment> {
         let blocks = OrderingFlags::UNRUNNABLE_FIRST_BLOCKS
             | OrderingFlags::ASYMMETRIC
             | OrderingFlags::MIN_RUNNABLE;
@@ -305,9 +326,8 @@ impl Plan {
                     continue;
                 }
                 worklist.push((then.action, first));
-                let rsc = next.rsc.filter(|rsc| {
-                    next.task == Task::Start && !blocks_itself && self.ends_up_stopped(*rsc)
-                });
+                let rsc =
+                    next.rsc.filter(|rsc| next.task == *task && !blocks_itself && lacks_role(*rsc));
                 found.extend(rsc.and_then(|rsc| Some((rsc, self[rsc].assigned_node()?, first))));
             }
         }

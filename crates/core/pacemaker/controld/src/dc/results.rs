@@ -127,6 +127,11 @@ impl Results<'_> {
                 self.confirm_cancellation(result.key, node_id);
                 return;
             }
+            let is_first = self.transition.delayed_monitors.remove(node_id, result.key);
+            let is_healthy = result.status == ExecStatus::Done && result.rc == target_rc;
+            if is_first && is_healthy && !self.transition.is_complete() {
+                return self.transition.delayed_monitors.request_follow_up();
+            }
             ("Change in recurring result", "arrived after initial scheduling")
         } else if is_earlier {
             ("Old event", "arrived really late")
@@ -260,6 +265,7 @@ impl Results<'_> {
         let is_ignored = ignores_failure(action);
         let connects = action.is_connection() && action.header.operation == Task::Start;
         let is_unexecuted = result.is_unexecuted(action);
+        let is_delayed = action.interval_ms() > 0 && action.meta("start-delay").is_some();
         if is_unexecuted
             || (result.rc != target_rc && !(is_ignored && may_ignore(action, result.rc)))
         {
@@ -275,6 +281,9 @@ impl Results<'_> {
             self.abort(abort.sparing_probes(is_discovery));
         } else {
             self.transition.confirm(index, false);
+            if let Some(id) = result.node_id.filter(|_| is_delayed && result.rc == target_rc) {
+                self.transition.delayed_monitors.add(id, result.key);
+            }
             // After the loss of its host, the node's state does not change, but it must be probed.
             if connects {
                 self.abort(Abort::restart("Pacemaker Remote node integrated").by(result.key));

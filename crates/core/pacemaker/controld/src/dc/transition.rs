@@ -3,6 +3,7 @@
 mod abort;
 mod action;
 mod attempts;
+mod delayed_monitors;
 mod follow_up;
 mod gate;
 mod guests;
@@ -26,6 +27,7 @@ use transition::{Action, ActionIndex, ActionKind, GraphExecution, NextStep, Pass
 pub(crate) use self::abort::Abort;
 pub(crate) use self::action::{ignores_failure, is_no_wait, is_unfencing, router, target};
 use self::attempts::Attempts;
+use self::delayed_monitors::DelayedMonitors;
 use self::gate::Gate;
 pub(crate) use self::gate::{Limits, Order, ProbeBatch};
 use self::run::GraphRun;
@@ -94,6 +96,7 @@ pub(crate) struct Transition {
     counted_failures: BTreeSet<String>,
     /// A promotion or demotion has failed, and no transition has completed since.
     has_failed_role_change: bool,
+    pub(crate) delayed_monitors: DelayedMonitors,
     pub(crate) fail_count_wait: FailCountWait,
     pub(crate) attempts: Attempts,
 }
@@ -113,6 +116,7 @@ impl Transition {
             needs_pass: false,
             counted_failures: BTreeSet::new(),
             has_failed_role_change: false,
+            delayed_monitors: DelayedMonitors::default(),
             fail_count_wait: FailCountWait::default(),
             attempts: Attempts::default(),
         }

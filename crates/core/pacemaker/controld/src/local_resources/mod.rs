@@ -89,4 +89,6 @@ const MUTANTS: &[&str] = &[
     "LRM-15/weaken",
     "LRM-16/remove",
     "LRM-16/weaken",
+    "LRM-19/remove",
+    "LRM-19/weaken",
 ];

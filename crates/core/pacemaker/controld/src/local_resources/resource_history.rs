@@ -58,6 +58,11 @@ impl ResourceHistory {
             return self.has_recovered.then(String::new);
         }
         let failure = self.failed.as_ref().filter(|it| !(it.is_probe() && found_active(it)))?;
+        if mutant::active("LRM-19/remove")
+            || mutant::active("LRM-19/weaken") && failure.interval_ms > 0
+        {
+            return None;
+        }
         let ending = result.filter(|it| self.ends_failure(it));
         let has_restarted = self.has_restarted || ending.is_some_and(|it| it.action == Task::Start);
         let suffix = if has_restarted { cib_status::RESTARTED } else { "" };

@@ -72,6 +72,11 @@ impl ActionScheduler<'_> {
         self.cluster.actions[start].flags.insert(ActionFlags::MIGRATABLE | ActionFlags::PSEUDO);
         self.cluster.actions[stop].flags.insert(ActionFlags::MIGRATABLE);
         self.cluster.actions[from].flags.insert(ActionFlags::MIGRATABLE);
+        // [MIGRATE-5] Nothing else requires the start of an instance that moves and loses its
+        // promotion. Its monitor, the notifications and its dependents wait for that start.
+        if self.cluster.verdict.is_planned && self.cluster[rsc].role == Role::Promoted {
+            self.cluster.actions.set_flag(start, ActionFlags::OPTIONAL, false);
+        }
         let needs = self.cluster.actions[start].needs;
         let blocks = OrderingFlags::ORDERED | OrderingFlags::UNMIGRATABLE_THEN_BLOCKS;
         match to {

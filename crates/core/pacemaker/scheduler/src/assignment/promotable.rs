@@ -21,6 +21,7 @@ use crate::common::resources::{
 };
 use crate::constraints::tickets::ticket_cause;
 use crate::constraints::{Colocation, ColocationIdx};
+use crate::exclusions::promotion_ban;
 
 #[derive(Debug, Clone, Copy, Default)]
 struct PromotionScore {
@@ -201,6 +202,9 @@ impl Assigner<'_> {
         }
         for owner in [instance, clone] {
             self.apply_promoted_locations(instance, owner, chosen);
+        }
+        if promotion_ban(self.cluster, &self.exclusions.unpromotable, instance, chosen).is_some() {
+            self.cluster[instance].priority = -INFINITY;
         }
         let is_discouraged = self.apply_role_colocations(instance);
         let resource = &mut self.cluster[instance];

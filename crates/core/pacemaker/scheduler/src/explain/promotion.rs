@@ -10,6 +10,7 @@ use crate::causes;
 use crate::common::resources::lineage;
 use crate::common::resources::{is_blocked, is_stuck_promoted};
 use crate::constraints::Colocation;
+use crate::exclusions::promotion_ban;
 use crate::plan::Plan;
 
 const CHECK_SCORES: &str =
@@ -162,7 +163,8 @@ impl Plan {
             };
             (amount, Cause { text, ..cause })
         };
-        let mut terms = Vec::new();
+        let ban = promotion_ban(self, &self.diagnostics.unpromotable, self.instance_of(rsc), node);
+        let mut terms = Vec::from_iter(ban.map(|cause| (-INFINITY, cause)));
         let locations = &self.constraints.locations;
         for index in [self.instance_of(rsc), clone].iter().flat_map(|it| locations.of(*it)) {
             let location = &locations[*index];

@@ -17,7 +17,7 @@ use crate::causes::from_hold;
 use crate::changes::{NodeChange, ResourceChange, node_changes, resource_changes};
 use crate::common::nodes::fencing_hold;
 use crate::constraints::{ColocationIdx, Constraints};
-use crate::exclusions::BlockedAssignment;
+use crate::exclusions::{Bans, BlockedAssignment};
 use crate::ordering::holds::HeldActions;
 use crate::score_log::ScoreLogEntry;
 
@@ -44,6 +44,8 @@ pub(crate) struct Diagnostics {
     pub(crate) unpaired: Vec<BlockedAssignment>,
     /// The actions that were left out of the graph because one of their inputs is not in it.
     pub(crate) dropped: Vec<ActionIdx>,
+    /// The promotions that were not considered, because an ordering blocks them (SCHED-39).
+    pub(crate) unpromotable: Bans,
     /// The clones whose switchover is withheld (SCHED-52), each with a resource that it would stop.
     pub(crate) kept_promotions: BTreeMap<RscIdx, Option<RscIdx>>,
     /// [SCHED-111] The clones whose promotion has yielded to a dependent, with that colocation.

@@ -73,7 +73,9 @@ fn a_promoted_instance_is_demoted_before_it_migrates() {
         .ran(0, "vm", "promote", 0);
     let sequence = ["vm_demote_0", "vm_migrate_to_0"];
     assert!(!is_sequence(&small, &sequence));
-    assert_sequence(&small.status(PLANNED), &sequence);
+    let planned = small.status(PLANNED);
+    assert_sequence(&planned, &sequence);
+    assert_sequence(&planned, &["vm_migrate_from_0", "vm_start_0", "vms_running_0"]);
 }
 
 /// [MIGRATE-7]

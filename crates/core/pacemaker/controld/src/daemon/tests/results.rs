@@ -3,7 +3,7 @@
 use pcmk_types::{ExecStatus, ocf};
 
 use super::kit::{Kit, UUID, action, fence, plan, start};
-use super::rules::{START, fenced, last_call};
+use super::rules::{START, fenced, last_call, result};
 
 /// Action 1, on node 2, with further attributes.
 fn first(task: &str, meta: &str) -> String {
@@ -39,6 +39,26 @@ pub(super) fn a_monitor_failure_counts_in_the_transition_that_started_it() {
         report(&mut kit, 2, "start_0", ExecStatus::Done, ocf::OK);
         assert_eq!(kit.count("attrd", &["fail-count-web1#monitor_1000"]), failures);
         assert_eq!(kit.count("pengine", &[]), failures);
+    }
+}
+
+/// [CTRL-87]
+#[test]
+fn only_a_healthy_first_result_of_a_delayed_monitor_lets_the_transition_continue() {
+    let delay = "CRM_meta_start_delay='8000'";
+    for (meta, rc, starts) in [(delay, ocf::OK, 1), (delay, ocf::NOT_RUNNING, 0), ("", ocf::OK, 0)]
+    {
+        let mut kit = executing(&first("monitor", &format!("CRM_meta_interval='1000' {meta}")));
+        report(&mut kit, 1, "monitor_1000", ExecStatus::Done, ocf::OK);
+        kit.plan(&plan(51, &(start(2, 2, "") + &start(3, 3, "2"))));
+        kit.sent.clear();
+        report(&mut kit, 1, "monitor_1000", ExecStatus::Done, rc);
+        for id in [2, 3] {
+            kit.core.results().on_entry(result(id, 51, UUID).root(), Some("2"));
+            kit.run();
+        }
+        assert_eq!(kit.count("peer", &START), starts, "{meta} {rc}");
+        assert!(kit.count("pengine", &[]) > 0, "the scheduler must see the result");
     }
 }
 

@@ -175,7 +175,7 @@ fn old_plans(delay_s: u64) {
 }
 
 /// The result of a successful action.
-fn result(id: u32, plan: u32, uuid: &str) -> ha_xml::Document {
+pub(super) fn result(id: u32, plan: u32, uuid: &str) -> ha_xml::Document {
     let key = format!("{id}:{plan}:0:{uuid}");
     let text = format!(
         "<lrm_rsc_op id=\"web{id}_last_0\" operation_key=\"web{id}_start_0\" operation=\"start\" \

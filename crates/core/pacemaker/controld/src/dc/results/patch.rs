@@ -37,7 +37,10 @@ impl Results<'_> {
                 self.abort_unless_down(change, "Transient attribute change");
             }
             ChangeKind::EntryDeleted(key) => {
-                if !self.confirm_cancellation(key, node_id) {
+                self.transition.delayed_monitors.remove(node_id, key);
+                if !self.confirm_cancellation(key, node_id)
+                    && !node_id.is_some_and(|id| self.transition.cancels_implicitly(key, id))
+                {
                     self.abort(Abort::restart("Resource operation removal").by(key));
                 }
             }

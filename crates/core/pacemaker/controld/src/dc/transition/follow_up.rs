@@ -21,12 +21,16 @@ impl Transition {
             Task::Stop => action.header.kind == ActionKind::Resource && action.is_connection(),
             _ => false,
         };
+        let has_monitor_result = std::mem::take(&mut self.delayed_monitors.has_new_result);
         if std::mem::take(&mut self.has_failed_role_change) && !mutant::active("CTRL-66/remove") {
             // [CTRL-66] The recovery has left the instance below its role.
             Some("Instance recovered")
         } else if self.has_claims && self.has_succeeded(Action::is_probe) {
             // [CLAIM-6] Only the probe's result shows whether the parameters are current.
             Some("Claims verified")
+        } else if has_monitor_result {
+            // [CTRL-87] If the transition has changed the role, the entry must be deleted.
+            Some("First result of a delayed monitor")
         } else {
             // [CTRL-74] The graph was calculated from a history that no longer counts.
             self.has_succeeded(removes_node).then_some("Node fenced or disconnected")

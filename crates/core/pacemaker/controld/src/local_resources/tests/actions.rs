@@ -184,7 +184,7 @@ pub(super) fn a_degraded_result_is_deleted_with_its_monitor() {
 
 /// [LRM-19]
 #[test]
-fn a_failure_is_marked_from_its_recovery_until_the_next_one() {
+pub(super) fn a_failure_is_marked_from_its_recovery_until_the_next_one() {
     let mut bench = Bench::new().running();
     bench.execute("monitor", "CRM_meta_interval='10000'");
     bench.exit_agent(1);

@@ -12,10 +12,11 @@ mod recorded;
 #[cfg(debug_assertions)]
 #[test]
 fn every_mutant_is_found() {
-    let rules: [fn(); 10] = [
+    let rules: [fn(); 11] = [
         claims::a_history_that_differs_from_the_results_is_corrected,
         claims::a_restarted_controller_reports_and_probes_the_claimed_service,
         actions::a_degraded_result_is_deleted_with_its_monitor,
+        actions::a_failure_is_marked_from_its_recovery_until_the_next_one,
         actions::a_reload_keeps_the_role_in_the_history,
         actions::an_action_on_an_instance_gets_its_parameters,
         actions::notifications_run_during_a_join,

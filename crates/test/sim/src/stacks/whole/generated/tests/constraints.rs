@@ -6,12 +6,15 @@ use super::*;
 fn the_guarantees_hold_for_constraints_with_roles() {
     for (seed, situation) in [
         (260, "[SCHED-90] a promoted role prefers to avoid a clone that runs on every node"),
+        (2050, "[CTRL-87] a delayed monitor first runs during a restart"),
         (3365, "[CLAIM-10] a prerequisite is demoted after an owed post-demote"),
         (4188, "[SCHED-110] a colocation by site names a tag"),
         (4960, "[SCHED-95] a dependent of the unpromoted role starts before the promotion"),
         (5170, "[SCHED-111] a dependent is banned from a promoted instance in maintenance"),
+        (8158, "[SCHED-39] a promotion needs an unpromoted instance whose own one is blocked"),
         (10_214, "[SCHED-90] a blocked promoted instance loses its interleaved partner"),
         (11_316, "[SCHED-90] an instance has one node left, on which it cannot be promoted"),
+        (594_789_096_932, "[MIGRATE-5] a promotion is ordered after an instance that migrates"),
     ] {
         let case = draw::constraints_case(seed, draw::node_count(seed));
         assert_eq!(verdict(&case, &case.config), None, "{situation}");
