@@ -29,7 +29,8 @@ impl Cluster {
             let timeout = self[rsc].failure_timeout;
             expired = self.now >= last_run.saturating_add(timeout)
                 && !self.ignores_failure_timeout(op)
-                && !self.is_still_failing(op);
+                && !self.is_still_failing(op)
+                && !self.awaits_stop_after_demotion(op);
             let failures = self.fail_count(node, rsc, effective, Some(entry));
             unexpired = failures.count;
             let until = failures.last.saturating_add(self[rsc].failure_timeout + 1);
@@ -87,6 +88,32 @@ impl Cluster {
             .filter(|entry| entry.is_still_failing())
             .filter_map(|entry| entry.task.as_ref().zip(Some(entry.interval_ms)))
             .any(|(task, interval_ms)| resource.def.op(task, interval_ms, false).is_some())
+    }
+
+    /// [SCHED-53] Whether the recovery from a failed promotion has demoted the instance, and has yet
+    /// to restart it. The instance would otherwise be promoted again in its failed state.
+    fn awaits_stop_after_demotion(&mut self, op: &RecordedOp) -> bool {
+        let RecordedOp { rsc, node, .. } = *op;
+        let resource = &self[rsc];
+        if !self.verdict.is_planned || resource.is(RscFlags::MAINTENANCE) || self[node].maintenance
+        {
+            return false;
+        }
+        let name = resource.history_name.as_deref().unwrap_or(&resource.id);
+        let find = |task: Task, is_failure: bool| {
+            let histories = self.histories.for_resource(&self[node].name, name);
+            histories.flat_map(RscHistory::entries).find(|it| {
+                let entry = &self.histories[*it];
+                entry.task.as_ref() == Some(&task)
+                    && entry.is_last_failure == is_failure
+                    && !entry.is_recovered()
+            })
+        };
+        let failure = find(Task::Promote, true).filter(|_| find(Task::Demote, false).is_some());
+        failure.is_some_and(|entry| {
+            let promotion = RecordedOp { entry, task: Task::Promote, interval_ms: 0, ..op.clone() };
+            self.failure_handling(&promotion).0 == OnFail::Restart
+        })
     }
 
     /// Whether `failure-timeout` does not apply to an entry yet. With `reconnect_interval`, a

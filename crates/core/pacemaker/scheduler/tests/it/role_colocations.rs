@@ -28,6 +28,17 @@ fn with_sites(small: TestCluster) -> TestCluster {
     small.attribute(0, "site", "a").attribute(1, "site", "a").attribute(2, "site", "b")
 }
 
+/// The promoted `log` must run with the promoted `db`, and not on node one.
+fn banned_dependent() -> TestCluster {
+    let roles = "rsc-role='Promoted' with-rsc-role='Promoted' score='INFINITY'";
+    database(2)
+        .resource(&promotable("log", ("clone-max", "2")))
+        .constraint(&colocation("logs", "dbs", roles))
+        .constraint(
+            "<rsc_location id='l' rsc='logs' role='Promoted' node='one' score='-INFINITY'/>",
+        )
+}
+
 /// [SCHED-90]
 #[test]
 fn an_instance_without_a_score_is_not_promoted_by_a_preference() {
@@ -82,13 +93,7 @@ fn a_start_waits_until_its_opponent_has_left_the_site() {
 /// [SCHED-111]
 #[test]
 fn a_primary_follows_the_ban_of_its_dependents_promoted_role() {
-    let roles = "rsc-role='Promoted' with-rsc-role='Promoted' score='INFINITY'";
-    let small = database(2)
-        .resource(&promotable("log", ("clone-max", "2")))
-        .constraint(&colocation("logs", "dbs", roles))
-        .constraint(
-            "<rsc_location id='l' rsc='logs' role='Promoted' node='one' score='-INFINITY'/>",
-        )
+    let small = banned_dependent()
         .attribute(1, "master-db", "5")
         .attribute(1, "master-log", "5")
         .ran(0, "log", "promote", 0)
@@ -122,15 +127,8 @@ fn a_promotion_avoids_an_unmanaged_opponent() {
 /// [SCHED-111]
 #[test]
 fn an_instance_in_maintenance_keeps_its_promotion_despite_a_dependents_ban() {
-    let roles = "rsc-role='Promoted' with-rsc-role='Promoted' score='INFINITY'";
-    let small = database(2)
-        .resource(&promotable("log", ("clone-max", "2")))
-        .constraint(&colocation("logs", "dbs", roles))
-        .constraint(
-            "<rsc_location id='l' rsc='logs' role='Promoted' node='one' score='-INFINITY'/>",
-        )
-        .attribute(0, "maintenance", "true")
-        .attribute(1, "master-db", "5");
+    let small =
+        banned_dependent().attribute(0, "maintenance", "true").attribute(1, "master-db", "5");
     assert!(!does(&small.status(PLANNED), "db_promote"));
 }
 
@@ -182,4 +180,42 @@ fn an_unmanaged_promoted_instance_without_a_partner_prevents_another_promotion()
         .ran(1, "disk", "start", 0);
     assert!(does(&small, "db_promote"));
     assert!(!does(&small.status(PLANNED), "db_promote"));
+}
+
+/// `db` runs on both nodes, and its promotion is ordered after `disk`, which is disabled.
+fn without_prerequisite(symmetrical: bool, task: &str) -> TestCluster {
+    without_probes(2)
+        .resource(&promotable("db", ("clone-max", "2")))
+        .primitive("disk", &[("target-role", "Stopped")], "")
+        .constraint(&format!(
+            "<rsc_order id='o' first='disk' then='dbs' then-action='promote' \
+             symmetrical='{symmetrical}'/>"
+        ))
+        .attribute(0, "master-db", "10")
+        .ran(0, "db", task, 0)
+        .ran(1, "db", "start", 0)
+}
+
+/// [SCHED-39]
+#[test]
+fn a_blocked_promotion_repels_no_resource() {
+    let small = without_prerequisite(true, "start")
+        .primitive("backup", &[], "")
+        .constraint(&location("backup", "two", "-INFINITY"))
+        .constraint(&colocation("backup", "dbs", "with-rsc-role='Promoted' score='-INFINITY'"));
+    assert!(!does(&small, "backup_start"));
+    let small = small.status(PLANNED);
+    assert!(does(&small, "backup_start_0 one"));
+    let summary = crate::summaries::text(&small, "db:0").concat();
+    assert!(summary.contains("its promotion is ordered after disk"), "{summary}");
+}
+
+/// [SCHED-39]
+#[test]
+fn a_one_way_order_keeps_the_promotion_if_it_blocks_the_switchover() {
+    for symmetrical in [false, true] {
+        let small = without_prerequisite(symmetrical, "promote").attribute(1, "master-db", "20");
+        assert!(does(&small, "db_demote"));
+        assert_eq!(does(&small.status(PLANNED), "db_demote"), symmetrical);
+    }
 }

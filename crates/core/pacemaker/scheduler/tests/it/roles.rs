@@ -495,3 +495,19 @@ fn a_demotion_does_not_revive_a_recovered_failure() {
     );
     assert_eq!(["2:50", "2:50:restarted"].map(|it| stops(it, "stop")), [true, false]);
 }
+
+/// [SCHED-53]
+#[test]
+fn a_failed_promotion_expires_only_after_its_restart() {
+    let failure = "<lrm_rsc_op id='db_last_failure_0' operation='promote' interval='0'
+        operation_key='db_promote_0' call-id='1' rc-code='1' op-status='0' last-rc-change='50'
+        transition-key='2:1:0:0f0f0f0f-0000-0000-0000-000000000000'/></lrm_resource>";
+    let small = |task| {
+        cluster(1)
+            .resource(&database(("failure-timeout", "5s")))
+            .history(0, entry("db", task, 0).replace("</lrm_resource>", failure))
+    };
+    assert!(!does(&small("demote"), "db_stop"));
+    assert!(does(&small("demote").status(PLANNED), "db_stop"));
+    assert!(small("start").status(PLANNED).plan().failed_ops.is_empty());
+}

@@ -29,4 +29,11 @@ fn a_switchover_restarts_no_instance_that_has_recovered() {
     let mut case = case(&[Action::Crash(db, NOT_RUNNING), Action::Edit(ban)]);
     case.config.constraints.extend([2, 3].map(|node| locate("db-clone", node, -INFINITY)));
     assert_eq!(verdict(&case, &case.config), None);
+    #[cfg(debug_assertions)]
+    {
+        sansio::mutant::set(Some("LRM-19/remove"));
+        let found = verdict(&case, &case.config);
+        sansio::mutant::set(None);
+        assert_eq!(found, Some(Checker::NeedlessStop));
+    }
 }
