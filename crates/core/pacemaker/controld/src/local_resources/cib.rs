@@ -134,9 +134,12 @@ impl LocalResources {
     }
 
     /// Deletes the entry of a recurring action. The entry of its last failure stays.
-    pub(crate) fn delete_recurring_entry(&mut self, op: &Op, call: i32) {
+    ///
+    /// The transition key identifies the request. The call ID would not match if a join has replaced
+    /// the first result with the pending entry, and the DC would wait for the deletion in vain.
+    pub(crate) fn delete_recurring_entry(&mut self, op: &Op) {
         let mut xml = XmlBuilder::new(cib_status::Entry::ELEMENT);
-        xml.set_number("call-id", call).set_opt("transition-key", op.transition_key.as_deref());
+        xml.set_opt("transition-key", op.transition_key.as_deref());
         xml.set("id", &op.op_key());
         self.send_cib_request(CibCall::Delete(Xml(xml.into_document())), None, false);
     }

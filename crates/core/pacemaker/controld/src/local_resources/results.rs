@@ -165,11 +165,11 @@ impl LocalResources {
         // [LRM-17] The entry of a monitor that has never run is pending, or absent. It must not
         // stay, because the scheduler would take the monitor for active after the next start.
         if active.op.is_postponed() && !active.has_result && op.transition_key.is_some() {
-            self.delete_recurring_entry(op, -1);
+            self.delete_recurring_entry(op);
             return active.deletes_entry || op.is_deleted;
         }
         if active.deletes_entry && op.transition_key.is_some() {
-            self.delete_recurring_entry(op, op.call_id);
+            self.delete_recurring_entry(op);
             if self.delete_degraded_result(op) {
                 return true;
             }

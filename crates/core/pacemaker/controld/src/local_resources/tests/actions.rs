@@ -126,7 +126,7 @@ fn cancelling_an_action_deletes_its_history_entry() {
     bench.exit_agent(0);
     bench.outputs();
     bench.execute("cancel", cancel);
-    let entry = "<lrm_rsc_op call-id=\"5\" transition-key=\"4:2:0:dc\" id=\"web_monitor_10000\"/>";
+    let entry = "<lrm_rsc_op transition-key=\"4:2:0:dc\" id=\"web_monitor_10000\"/>";
     assert_eq!(bench.outputs(), [format!("cib-delete {entry}")]);
     // The monitor is unknown now, so the DC gets a direct reply.
     bench.execute("cancel", cancel);
@@ -150,7 +150,7 @@ fn a_delayed_monitor_is_confirmed_at_once_and_leaves_no_pending_entry() {
     bench.execute("monitor", delayed);
     assert!(matches!(&bench.outputs()[..], [only] if is_confirmation(only)));
     bench.execute("stop", "");
-    let is_deletion = |it: &String| it.starts_with("cib-delete <lrm_rsc_op call-id=\"-1\"");
+    let is_deletion = |it: &String| it.starts_with("cib-delete <lrm_rsc_op transition-key");
     assert!(bench.outputs().iter().any(is_deletion));
 }
 

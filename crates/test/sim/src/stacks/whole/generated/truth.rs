@@ -91,7 +91,7 @@ pub(super) struct Episode {
     pub configs: Vec<Rc<Config>>,
     /// The primitives that have failed, or that the administrator has changed or moved.
     pub affected: BTreeSet<String>,
-    /// The primitives of which the administrator has moved only the promoted role.
+    /// The primitives of which a constraint on the promoted role or a promotion score has changed.
     pub switched: BTreeSet<String>,
     /// The primitives that have lost an instance or a role without a stop or a demotion.
     pub lost: BTreeSet<String>,

@@ -291,7 +291,7 @@ impl Driver {
         let name = format!("master-{}", call.history_id);
         let status = Status::on(&self.world, node).or_else(|| Status::on(&self.world, self.dc()?));
         if status.is_none_or(|status| status.attribute(node, &name) != score) {
-            self.truth.episode.affected.insert(call.rsc.clone());
+            self.truth.episode.switched.insert(call.rsc.clone());
             self.prediction.iter_mut().for_each(|it| it.has_score_change = true);
             self.set_attribute(node, &name, score);
             // With a transition-delay, the DC is idle for a while before it acts on a new score.
