@@ -79,7 +79,11 @@ pub(crate) fn promotion_ban(
 
 fn missing_prerequisite(cluster: &Cluster, subject: &str, first: RscIdx) -> Cause {
     let id = &cluster[first].id;
-    let text = format!("{subject} is ordered after {id}, which lacks the required role");
+    let lack = match cluster[first].meta("clone-min").and_then(|it| it.parse::<u32>().ok()) {
+        Some(count @ 2..) => format!("has fewer than clone-min={count} instances in"),
+        _ => "lacks".to_owned(),
+    };
+    let text = format!("{subject} is ordered after {id}, which {lack} the required role");
     Cause::new("order", text).with_resource_origin(cluster, first).depending_on(Some(first))
 }
 

@@ -250,7 +250,14 @@ impl Plan {
                     next.push(related.action);
                     continue;
                 };
-                let text = format!("it is ordered after {name}, which is not possible");
+                let text = match (self.actions[then].required_runnable_before, first.rsc) {
+                    (count @ 2.., Some(instance)) => format!(
+                        "it is ordered after {count} instances of {} (clone-min), and {name} is not \
+                         possible",
+                        self[self.uber_parent(instance)].id
+                    ),
+                    _ => format!("it is ordered after {name}, which is not possible"),
+                };
                 let remedy = first.rsc.map(|other| explain_remedy(&self[other].def.id));
                 let cause = Cause { remedy, depends_on: first.rsc, ..Cause::new("order", text) };
                 let fenced = first.node.filter(|_| first.rsc.is_none());

@@ -495,3 +495,19 @@ fn a_promotion_against_the_scores_is_not_called_the_best() {
     assert!(answer("db:2").contains("is not the best"), "{}", answer("db:2"));
     assert!(answer("db:1").contains("despite its total promotion score"), "{}", answer("db:1"));
 }
+
+#[test]
+fn a_dependent_of_too_few_instances_names_the_minimum() {
+    let small = without_probes(1)
+        .resource(&collective(
+            "clone",
+            "dbs",
+            &[("clone-min", "2"), ("clone-max", "2")],
+            &primitive("db", &[], ""),
+        ))
+        .primitive("web", &[], "")
+        .constraint("<rsc_order id='o' first='dbs' then='web'/>")
+        .ran(0, "db", "start", 0);
+    let summary = text(&small, "web").concat();
+    assert!(summary.contains("ordered after 2 instances of dbs (clone-min)"), "{summary}");
+}
