@@ -35,6 +35,7 @@ pub const STACKS: &[&dyn Subject] = &[
     &Generated::Migrations,
     &Generated::Switchovers,
     &Generated::Constraints,
+    &Generated::Failures,
 ];
 
 /// Looks up a stack in [`STACKS`].

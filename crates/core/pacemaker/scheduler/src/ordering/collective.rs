@@ -145,9 +145,17 @@ impl Orderer<'_> {
         let current = key.ends_with("_stopped_0") || key.ends_with("_demoted_0");
         let then_task = self.cluster.actions[then].task.clone();
         let collective_task = self.cluster.actions[first].task.clone();
+        // [SCHED-22] Of several instances on a node, the promoted one is the partner for that role.
+        let needs_promoted = self.cluster.verdict.is_planned
+            && self.cluster[first_rsc].is(RscFlags::UNIQUE)
+            && matches!(first_task, Task::Promote | Task::Demote);
         for then_instance in instances_of(self.cluster, then_rsc) {
-            let paired =
-                compatible_instance(self.cluster, then_instance, first_rsc, Role::Unknown, current);
+            let partner =
+                |role| compatible_instance(self.cluster, then_instance, first_rsc, role, current);
+            let paired = needs_promoted
+                .then(|| partner(Role::Promoted))
+                .flatten()
+                .or_else(|| partner(Role::Unknown));
             let Some(first_instance) = paired else {
                 let mandatory =
                     OrderingFlags::UNRUNNABLE_FIRST_BLOCKS | OrderingFlags::FIRST_IMPLIES_THEN;

@@ -110,6 +110,10 @@ pub(super) enum Action {
     BreakFencingS(PowerMode, u64),
     /// The service fails by itself, and its monitor returns this code.
     Crash(Which, i32),
+    /// The next recurring monitor fails once, although the service keeps working.
+    FalseAlarm(Which),
+    /// No service may be interrupted until a failure or a step that is not routine work.
+    ExpectNoStop,
     /// The next such action returns this code, or hangs.
     FailNext(Which, Verb, Option<i32>),
     /// The agents on this node raise their promotion scores above all others.

@@ -56,6 +56,8 @@ pub enum Generated {
     Switchovers,
     /// A seed draws constraints with roles, alternatives, tags and templates.
     Constraints,
+    /// A seed draws failures that are not cleaned up, and routine work after them.
+    Failures,
 }
 
 impl Generated {
@@ -68,6 +70,7 @@ impl Generated {
             Self::Migrations => moves::migration(plan.seed),
             Self::Switchovers => moves::switchover(plan.seed),
             Self::Constraints => draw::constraints_case(plan.seed, plan.nodes),
+            Self::Failures => draw::failures_case(plan.seed, plan.nodes),
         }
     }
 }
@@ -112,6 +115,7 @@ impl Subject for Generated {
             Self::Migrations => "migrations",
             Self::Switchovers => "switchovers",
             Self::Constraints => "constraints",
+            Self::Failures => "failures",
         }
     }
 
@@ -124,6 +128,7 @@ impl Subject for Generated {
             Self::Migrations => &Self::Migrations,
             Self::Switchovers => &Self::Switchovers,
             Self::Constraints => &Self::Constraints,
+            Self::Failures => &Self::Failures,
         };
         let nodes = nodes.unwrap_or_else(|| draw::node_count(seed));
         Plan {
@@ -147,6 +152,7 @@ impl Subject for Generated {
             Self::Migrations => |plan, keep| run(&Self::Migrations.case(plan), keep),
             Self::Switchovers => |plan, keep| run(&Self::Switchovers.case(plan), keep),
             Self::Constraints => |plan, keep| run(&Self::Constraints.case(plan), keep),
+            Self::Failures => |plan, keep| run(&Self::Failures.case(plan), keep),
         })
     }
 
@@ -191,6 +197,9 @@ impl Subject for Generated {
             }
             Self::Forecasts => &["checked: fencing result", forecasts::COMPARED],
             Self::Migrations => &["checked: fencing result", "agent: migrated"],
+            Self::Failures => {
+                &["fault: service died", "fault: false alarm", "checked: routine work"]
+            }
             Self::Switchovers => &["checked: fencing result", "checked: settled cluster"],
             _ => &["checked: fencing result", "checked: settled cluster", "fault: service died"],
         }

@@ -1,7 +1,7 @@
 //! The mutants that restore a fault which these campaigns have found. The unit tests of each core
 //! detect these, and those of the other fixes.
 
-use super::Generated::{self, Migrations, Random, Sweep};
+use super::Generated::{self, Failures, Migrations, Random, Sweep};
 
 /// Each mutant with a campaign and a seed that detects it. A hunt starts at that seed and
 /// continues with the following ones.
@@ -13,6 +13,7 @@ pub(super) const MUTANTS: &[(&str, Generated, u64)] = &[
     ("LRM-6/remove", Random, 353),
     ("LRM-15/remove", Random, 11589),
     ("LRM-16/remove", Random, 21298),
+    ("LRM-19/remove", Failures, 573),
     ("PLAN-15/remove", Migrations, 14),
     ("SCHED-15/remove", Sweep, 132),
     ("SCHED-17/remove", Random, 585),

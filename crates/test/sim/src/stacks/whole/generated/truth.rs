@@ -39,6 +39,8 @@ pub(super) struct Truth {
     pub has_lost_status: bool,
     /// See [`Trait::KeepsGuest`](super::case::Trait::KeepsGuest).
     pub keeps_guest: bool,
+    /// See [`Action::ExpectNoStop`](super::case::Action::ExpectNoStop).
+    pub expects_no_stop: bool,
     /// A node without claims has run.
     pub has_upstream_peer: bool,
     /// A fault has hit a remote node or its host at some time.
@@ -165,6 +167,7 @@ impl Truth {
 
     pub(super) fn record_failure(&mut self, failure: Failure) {
         self.episode.affected.insert(failure.rsc.clone());
+        self.expects_no_stop = false;
         self.failures.push(failure);
     }
 

@@ -55,6 +55,9 @@ pub(super) fn needless_stop(truth: &Truth, member: Member<'_>, call: &Call) -> O
     if truth.keeps_guest && interrupts_migrating_guest(member, call) {
         return Some("the guest was to migrate live".into());
     }
+    if truth.expects_no_stop {
+        return Some("only routine work has followed a settled cluster".into());
+    }
     if call.verb == Verb::Stop && has_only_switchover(truth, member) {
         return Some("only the promoted role was to move".into());
     }

@@ -340,7 +340,7 @@ fn skips_fencing(member: Member<'_>) -> bool {
         || matches!(member.meta("requires"), Some("nothing" | "quorum"))
 }
 
-fn is_unmanaged(truth: &Truth, member: Member<'_>) -> bool {
+pub(super) fn is_unmanaged(truth: &Truth, member: Member<'_>) -> bool {
     is_in_maintenance(truth, member)
         || member.has_meta("is-managed", "false")
         || member.ticket() == Some("freeze") && truth.has_lost_ticket

@@ -10,6 +10,7 @@ mod membership;
 mod placement;
 mod prediction;
 mod records;
+mod routine;
 mod status;
 
 use std::collections::BTreeSet;
@@ -24,6 +25,7 @@ use crate::stacks::whole::remotes::is_remote;
 pub(super) use actions::{before_action, fencing_result};
 pub(super) use causes::{controller_exit, fatal_exit, fencing_cause};
 pub(super) use exemptions::{is_exempt, is_in_maintenance};
+pub(super) use routine::{is_routine, is_stable};
 pub(super) use status::Status;
 
 /// docs/SIMULATOR.md states the property of each checker.

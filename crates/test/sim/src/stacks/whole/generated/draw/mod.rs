@@ -4,6 +4,7 @@
 //! Two rare things meet far more often this way than if every choice were independent.
 
 mod constraints;
+mod failures;
 mod resources;
 mod roles;
 mod steps;
@@ -50,6 +51,13 @@ pub(super) fn constraints_case(seed: u64, nodes: u32) -> Case {
         }
         _ => generator.with_steps(seed),
     }
+}
+
+/// A cluster with failure policies and second monitors, in which routine work follows failures.
+pub(super) fn failures_case(seed: u64, nodes: u32) -> Case {
+    let mut generator = Generator::with_failure_policies(seed, nodes);
+    let steps = generator.work_after_failures();
+    Case { seed, config: generator.config, site: generator.site, steps }
 }
 
 /// The number of cluster nodes. Most clusters are small, because those run and shrink quickly.

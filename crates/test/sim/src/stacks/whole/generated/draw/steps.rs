@@ -149,7 +149,7 @@ impl Generator {
         }
     }
 
-    fn trigger(&mut self) -> Trigger {
+    pub(super) fn trigger(&mut self) -> Trigger {
         let index = self.pick(&[0, 0, 0, 1, 1, 2, 3, 5, 8]);
         match self.rng.below(8) {
             0 => Trigger::AfterMs(self.rng.range(0, 300)),
@@ -163,7 +163,7 @@ impl Generator {
         }
     }
 
-    fn named(&mut self) -> Which {
+    pub(super) fn named(&mut self) -> Which {
         let ids: Vec<String> = self.config.members().map(|it| it.id().to_owned()).collect();
         Which::Id(self.pick_focused(&ids))
     }
@@ -172,7 +172,7 @@ impl Generator {
         if self.percent(40) { Which::Acting } else { self.named() }
     }
 
-    fn target(&mut self) -> Target {
+    pub(super) fn target(&mut self) -> Target {
         match self.rng.below(4) {
             0 => Target::Dc,
             1 => Target::Acting,
@@ -181,7 +181,7 @@ impl Generator {
         }
     }
 
-    fn exit_code(&mut self) -> i32 {
+    pub(super) fn exit_code(&mut self) -> i32 {
         match self.rng.below(10) {
             0..4 => ocf::UNKNOWN_ERROR,
             4 => ocf::DEGRADED,
@@ -189,7 +189,7 @@ impl Generator {
         }
     }
 
-    fn lose_node(&mut self) -> Action {
+    pub(super) fn lose_node(&mut self) -> Action {
         if self.config.nodes.contains_key(&Node(101)) && self.percent(25) {
             return Action::PowerOffWithHost(Node(101));
         }
@@ -200,7 +200,7 @@ impl Generator {
         }
     }
 
-    fn move_resource(&mut self, which: Option<Which>) -> Action {
+    pub(super) fn move_resource(&mut self, which: Option<Which>) -> Action {
         let which = which.unwrap_or_else(|| self.which());
         let holder = Target::Holder(which.clone());
         Action::Edit(match self.rng.below(8) {
@@ -243,7 +243,7 @@ impl Generator {
         }
     }
 
-    fn refresh(&mut self) -> Action {
+    pub(super) fn refresh(&mut self) -> Action {
         let which = self.which();
         match self.rng.below(4) {
             0 => Action::RefreshNode(self.target()),
@@ -262,7 +262,7 @@ impl Generator {
     }
 
     /// Arms a failure, and gives the cluster a reason to run the action.
-    fn fail_action(&mut self) -> Vec<Action> {
+    pub(super) fn fail_action(&mut self) -> Vec<Action> {
         let verbs = if self.percent(50) { &Verb::ALL[..2] } else { &Verb::ALL };
         let (which, verb) = (self.named(), self.pick(verbs));
         let code = self.percent(80).then(|| self.exit_code());

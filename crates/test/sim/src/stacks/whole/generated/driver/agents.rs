@@ -1,7 +1,7 @@
 //! The resource agent, which changes the services in
 //! [`crate::stacks::whole::generated::truth::Truth`].
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use pcmk_types::ocf;
 use sansio::edge::ChildEvent;
@@ -26,6 +26,8 @@ pub(super) const METADATA: &str = "<resource-agent name='Service'><version>1.1</
 pub(super) struct Agents {
     /// The exit code of the next such action. Without one, the action hangs.
     pub armed: BTreeMap<(String, Verb), Option<i32>>,
+    /// The primitives whose next recurring monitor fails without a reason.
+    pub false_alarms: BTreeSet<String>,
     /// The node whose replicas are ahead of the others.
     pub preferred: Option<Node>,
     /// The promotion score that each agent has written last, by node and attribute.
@@ -152,6 +154,9 @@ impl Driver {
         if is_signalled && call.verb == Verb::Monitor {
             return ocf::UNKNOWN_ERROR;
         }
+        if killed.is_none() && self.raises_false_alarm(call) {
+            return ocf::UNKNOWN_ERROR;
+        }
         let injected = killed.map(|_| ocf::UNKNOWN_ERROR).or(run.injected_code);
         let code = match injected.filter(|code| *code != ocf::DEGRADED) {
             Some(code) => self.fail_action(call, code, is_signalled),
@@ -175,6 +180,20 @@ impl Driver {
         self.update_score(call);
         self.follow_container(&call.id, &call.rsc);
         code
+    }
+
+    /// Whether this monitor fails although its service works.
+    fn raises_false_alarm(&mut self, call: &Call) -> bool {
+        let works = self.truth.instances.get(&call.id).is_some_and(|it| it.serves(Role::Started));
+        if call.interval_ms == 0 || !works || !self.agents.false_alarms.remove(&call.rsc) {
+            return false;
+        }
+        let (rsc, node) = (call.rsc.clone(), call.id.node);
+        self.world.counters.count("fault: false alarm");
+        self.narrate(node, format_args!("{call} fails once"));
+        self.wait.progress_at = self.truth.now;
+        self.truth.record_failure(Failure { rsc, node, verb: call.verb, code: ocf::UNKNOWN_ERROR });
+        true
     }
 
     /// Returns false if a recurring monitor only repeats its failure.

@@ -7,6 +7,7 @@ use sansio::observe::{Node, PowerCause};
 use super::{Driver, Timer};
 use crate::stacks::whole::REMOTED;
 use crate::stacks::whole::generated::case::{Action, Software, Target, Which};
+use crate::stacks::whole::generated::check;
 use crate::stacks::whole::generated::config::{MILLI, Role, SECOND};
 use crate::stacks::whole::generated::forecasts::Disturbance;
 use crate::stacks::whole::generated::xml::CONNECTION_TIMES_S;
@@ -14,6 +15,7 @@ use crate::stacks::whole::remotes::is_remote;
 
 impl Driver {
     pub(super) fn apply(&mut self, action: &Action) {
+        self.truth.expects_no_stop &= check::is_routine(&self.truth, action);
         let outcome = self.try_apply(action).map_or("step: had no target", |()| "step: applied");
         self.world.counters.count(outcome);
     }
@@ -50,6 +52,15 @@ impl Driver {
                 self.after(seconds * SECOND, Timer::RepairFencing);
             }
             Action::Crash(which, code) => self.crash(&self.primitive(which)?, *code)?,
+            Action::FalseAlarm(which) => {
+                _ = self.agents.false_alarms.insert(self.primitive(which)?)
+            }
+            Action::ExpectNoStop => {
+                self.truth.expects_no_stop = check::is_stable(&self.truth);
+                self.truth
+                    .expects_no_stop
+                    .then(|| self.world.counters.count("checked: routine work"))?;
+            }
             Action::FailNext(which, verb, code) => {
                 self.agents.armed.insert((self.primitive(which)?, *verb), *code);
             }
@@ -147,6 +158,7 @@ impl Driver {
             self.truth.remotes_recover_at = self.truth.now + CONNECTION_TIMES_S[1] * SECOND;
         }
         self.agents.armed.clear();
+        self.agents.false_alarms.clear();
         for node in self.truth.config().nodes.keys().copied().collect::<Vec<_>>() {
             self.set_software(node, Software::Everything);
             self.world.power_on(node, PowerCause::Operator);
