@@ -65,7 +65,7 @@ struct Resource {
     last_call_id: i32,
     /// The actions that have not started yet, in the order of their requests.
     pending: VecDeque<OpId>,
-    /// The recurring actions whose interval has elapsed. They run before those in `pending`.
+    /// The recurring actions whose interval has elapsed. They run after those in `pending`.
     due: VecDeque<OpId>,
     /// The recurring actions that have started at least once, in the order of their first run.
     recurring: Vec<OpId>,

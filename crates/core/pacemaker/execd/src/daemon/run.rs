@@ -101,13 +101,15 @@ impl Executor {
             return;
         }
         let Some(rsc) = self.resources.get_mut(name) else { return };
-        let next = rsc.due.pop_front().or_else(|| {
-            // [EXE-6] A delayed action blocks those behind it, to keep the order of the requests.
-            // A recurring one does not, because its delay can last for hours.
-            let delayed = |id: &OpId| self.ops.get(id).filter(|op| op.delayed);
-            let at = rsc.pending.iter().position(|id| delayed(id).is_none_or(|op| !op.recurs()))?;
-            if delayed(&rsc.pending[at]).is_none() { rsc.pending.remove(at) } else { None }
-        });
+        // [EXE-6] A delayed action blocks those behind it, to keep the order of the requests.
+        // A recurring one does not, because its delay can last for hours.
+        let delayed = |id: &OpId| self.ops.get(id).filter(|op| op.delayed);
+        let at = rsc.pending.iter().position(|id| delayed(id).is_none_or(|op| !op.recurs()));
+        // [EXE-7] Two slow monitors can make each other due without end, so requests come first.
+        let next = match at.filter(|at| delayed(&rsc.pending[*at]).is_none()) {
+            Some(at) => rsc.pending.remove(at),
+            None => rsc.due.pop_front(),
+        };
         if let Some(id) = next {
             self.begin(now, id);
         }

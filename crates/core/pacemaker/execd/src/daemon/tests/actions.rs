@@ -299,6 +299,25 @@ fn a_delayed_action_blocks_later_ones_unless_it_is_recurring() {
     }
 }
 
+/// [EXE-7]
+#[test]
+fn slow_monitors_do_not_starve_a_request() {
+    let mut bench = Bench::new();
+    bench.register("d", "ocf", "Dummy");
+    bench.exec("d", "monitor", 1_000);
+    bench.exec("d", "monitor", 2_000);
+    let first = bench.spawned()[0].child;
+    bench.exit_agent(first, 0);
+    let second = bench.spawned()[0].child;
+    bench.advance(3_000);
+    bench.exec("d", "notify", 0);
+    bench.exit_agent(second, 0);
+    let notification = bench.spawned().remove(0);
+    assert_eq!(notification.args, ["notify"]);
+    bench.exit_agent(notification.child, 0);
+    assert_eq!(bench.spawned()[0].args, ["monitor"]);
+}
+
 /// The seconds between the reported times of a monitor's two results, if the wall clock moves by
 /// `wall_step_s` between them.
 fn time_between_results(codes: [i32; 2], wall_step_s: i64) -> i64 {

@@ -2,18 +2,20 @@
 
 use pcmk_types::ocf;
 use pcmk_types::options::cluster::{MAINTENANCE_MODE, PLACEMENT_STRATEGY};
+use pcmk_types::score::INFINITY;
 
 use super::exemptions::is_unmanaged;
 use crate::stacks::whole::generated::case::{Action, Edit};
-use crate::stacks::whole::generated::config::Verb;
+use crate::stacks::whole::generated::config::{Constraint, Role, Verb};
 use crate::stacks::whole::generated::truth::Truth;
 
 /// Whether a settled cluster has no reason to move or recover a service later. The recovery of an
-/// unmanaged resource is only postponed, and an expiring failure can make a node available.
+/// unmanaged or ignored resource is only postponed, and an expiring failure can make a node available.
 pub(in crate::stacks::whole::generated) fn is_stable(truth: &Truth) -> bool {
     let config = truth.config();
     let expires = config.members().any(|it| it.meta("failure-timeout").is_some());
-    config.members().all(|it| !is_unmanaged(truth, it))
+    truth.instances.values().all(|it| it.serves(Role::Started))
+        && config.members().all(|it| !is_unmanaged(truth, it))
         && config.nodes.values().all(|node| !node.attributes.contains_key("maintenance"))
         && config.property(&PLACEMENT_STRATEGY) == "default"
         && !(expires && has_lasting_failure(truth))
@@ -23,7 +25,12 @@ pub(in crate::stacks::whole::generated) fn is_routine(truth: &Truth, action: &Ac
     match action {
         Action::SetAttribute | Action::ExpectNoStop => true,
         Action::Edit(Edit::Property(name, _)) => *name == MAINTENANCE_MODE.name(),
-        Action::Edit(Edit::Meta(_, name, _)) => ["is-managed", "maintenance"].contains(name),
+        // An unmanaged resource is bound to its node, which changes the weight of a preference.
+        Action::Edit(Edit::Meta(_, name, _)) => {
+            let is_optional = |it: &Constraint| matches!(it, Constraint::Colocation(it) if it.score.abs() < INFINITY);
+            ["is-managed", "maintenance"].contains(name)
+                && !truth.config().constraints.iter().any(is_optional)
+        }
         // These clear failures.
         Action::Cleanup | Action::Edit(Edit::ChangeInterval(_) | Edit::ChangeReloadable(_)) => {
             !has_lasting_failure(truth)
