@@ -8,7 +8,7 @@ const SEEDS: &[(&str, u64)] = &[
     ("corosync", 1_500),
     ("knet", 1_500),
     ("cib", 1_500),
-    ("fencer", 28_000),
+    ("fencer", 25_000),
     ("whole", 4_000),
     ("whole-ideal", 2_000),
     ("remote", 2_500),
@@ -21,6 +21,7 @@ const SEEDS: &[(&str, u64)] = &[
     ("migrations", 4_000),
     ("switchovers", 4_000),
     ("constraints", 4_000),
+    ("failures", 3_000),
 ];
 
 const FUZZ_PREFIX: &str = "fuzz-";

@@ -31,6 +31,7 @@ const CAMPAIGNS: &[(&str, Option<&str>)] = &[
     ("--stack migrations --seeds 50", None),
     ("--stack switchovers --seeds 50", None),
     ("--stack constraints --seeds 30", None),
+    ("--stack failures --seeds 20", None),
     ("--stack remote --seeds 10", None),
     ("--stack fencer --mutants", None),
     ("--stack sweep --mutants", None),
@@ -46,6 +47,7 @@ const CAMPAIGNS: &[(&str, Option<&str>)] = &[
     ("--stack forecasts --seeds 300", LONG),
     ("--stack miniature --mutants", LONG),
     ("--stack generated --mutants", LONG),
+    ("--stack failures --mutants", LONG),
     ("--stack whole --mutants", LONG),
     ("--stack remote --mutants", LONG),
 ];

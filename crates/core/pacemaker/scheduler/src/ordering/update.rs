@@ -511,6 +511,10 @@ impl Orderer<'_> {
             if is_in_target_state {
                 return;
             }
+            // [SCHED-112] The order only forbids the action, which nothing has required so far.
+            if self.cluster.verdict.is_planned && matches!(action.task, Task::Stop | Task::Demote) {
+                return self.clear_because(then, RUNNABLE, first);
+            }
         }
         self.clear_because(then, OPTIONAL, first);
         self.clear_because(then, RUNNABLE, first);

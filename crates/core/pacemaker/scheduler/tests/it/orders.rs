@@ -341,3 +341,22 @@ fn a_resource_stays_if_a_one_way_order_blocks_its_move() {
         assert_eq!(changes(&small).len(), stops, "{:?}", changes(&small));
     }
 }
+
+/// [SCHED-112]
+#[test]
+fn a_one_way_order_after_an_unmanaged_resource_requires_no_stop() {
+    let small = without_probes(1)
+        .primitive("db", &[("is-managed", "false")], "")
+        .primitive("ip", &[], "")
+        .primitive("web", &[], "")
+        .constraint(
+            "<rsc_order id='o' first='db' first-action='stop' then='ip' symmetrical='false'/>\
+             <rsc_colocation id='c' rsc='web' with-rsc='ip' score='INFINITY'/>",
+        );
+    let small = ["db", "ip", "web"].iter().fold(small, |small, id| small.ran(0, id, "start", 0));
+    assert_eq!(small.actions(), ["web_stop_0 one"]);
+    let small = small.status(PLANNED);
+    assert_eq!(small.actions(), [""; 0]);
+    let banned = small.constraint(&location("ip", "one", "-INFINITY"));
+    assert!(!banned.actions().iter().any(|it| it.starts_with("ip_stop")));
+}

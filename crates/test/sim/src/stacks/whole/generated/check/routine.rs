@@ -5,8 +5,8 @@ use pcmk_types::options::cluster::{MAINTENANCE_MODE, PLACEMENT_STRATEGY};
 use pcmk_types::score::INFINITY;
 
 use super::exemptions::is_unmanaged;
-use crate::stacks::whole::generated::case::{Action, Edit};
-use crate::stacks::whole::generated::config::{Constraint, Role, Verb};
+use crate::stacks::whole::generated::case::{Action, Edit, Which};
+use crate::stacks::whole::generated::config::{Config, Constraint, Role, Verb};
 use crate::stacks::whole::generated::truth::Truth;
 
 /// Whether a settled cluster has no reason to move or recover a service later. The recovery of an
@@ -25,11 +25,8 @@ pub(in crate::stacks::whole::generated) fn is_routine(truth: &Truth, action: &Ac
     match action {
         Action::SetAttribute | Action::ExpectNoStop => true,
         Action::Edit(Edit::Property(name, _)) => *name == MAINTENANCE_MODE.name(),
-        // An unmanaged resource is bound to its node, which changes the weight of a preference.
-        Action::Edit(Edit::Meta(_, name, _)) => {
-            let is_optional = |it: &Constraint| matches!(it, Constraint::Colocation(it) if it.score.abs() < INFINITY);
-            ["is-managed", "maintenance"].contains(name)
-                && !truth.config().constraints.iter().any(is_optional)
+        Action::Edit(Edit::Meta(Which::Id(id), name, _)) => {
+            ["is-managed", "maintenance"].contains(name) && !may_move_primary(truth.config(), id)
         }
         // These clear failures.
         Action::Cleanup | Action::Edit(Edit::ChangeInterval(_) | Edit::ChangeReloadable(_)) => {
@@ -37,6 +34,17 @@ pub(in crate::stacks::whole::generated) fn is_routine(truth: &Truth, action: &Ac
         }
         _ => false,
     }
+}
+
+/// An unmanaged dependent is bound to its node, which can give an optional colocation more weight.
+fn may_move_primary(config: &Config, id: &str) -> bool {
+    let colocations = config.constraints.iter().filter_map(|constraint| match constraint {
+        Constraint::Colocation(it) => Some(it),
+        _ => None,
+    });
+    let member = config.member(id);
+    colocations.clone().any(|it| member.is_some_and(|member| member.is_in(&it.rsc)))
+        && colocations.into_iter().any(|it| it.score.abs() < INFINITY)
 }
 
 /// Whether a failure may keep a resource off a node or out of a role until it is cleared.
