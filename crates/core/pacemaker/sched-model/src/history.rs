@@ -99,6 +99,12 @@ impl HistoryEntry {
         is_candidate.then(|| cib_status::Entry(self.element.get()).claim())?
     }
 
+    /// Whether the operation has had no result. [LRM-21] A failing monitor has had one, although
+    /// its entry does not show it.
+    pub fn is_pending(&self) -> bool {
+        self.status == Some(ExecStatus::Pending) && !(self.interval_ms > 0 && self.call_id > 0)
+    }
+
     /// [LRM-19] Whether this is a failure that its node has marked as recovered.
     pub fn is_recovered(&self) -> bool {
         self.recovery_suffix().is_some()

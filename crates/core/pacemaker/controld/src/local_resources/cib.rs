@@ -47,6 +47,17 @@ impl LocalResources {
     /// Records an action in the CIB. `lock_s` is the time of the resource's shutdown lock, or 0 if
     /// the action has none.
     pub(crate) fn write_entry(&mut self, op: &Op, agent: &Agent, lock_s: i64) {
+        self.write_entry_from(op, agent, lock_s, UPDATE_ORIGIN);
+    }
+
+    /// The same with another `crm-debug-origin`, from which the DC tells a repeated result.
+    pub(crate) fn write_entry_from(
+        &mut self,
+        op: &Op,
+        agent: &Agent,
+        lock_s: i64,
+        origin: &'static str,
+    ) {
         let (mut xml, resource) = self.history_update(&op.rsc, agent);
         if lock_s != 0 {
             let lock_s = if self.keeps_lock(op) { lock_s } else { 0 };
@@ -61,7 +72,7 @@ impl LocalResources {
         if op.interval_ms == 0 {
             self.add_expected_arrival(&mut xml, resource, &op.rsc, Some(op));
         }
-        self.entry_writer(agent, op, UPDATE_ORIGIN).add(&mut xml, resource, op);
+        self.entry_writer(agent, op, origin).add(&mut xml, resource, op);
         self.modify_status(xml);
     }
 
@@ -158,7 +169,7 @@ impl LocalResources {
 }
 
 // The values of `crm-debug-origin`, which are the names of upstream's functions.
-const UPDATE_ORIGIN: &str = "do_update_resource";
+pub(crate) const UPDATE_ORIGIN: &str = "do_update_resource";
 const DIRECT_REPLY_ORIGIN: &str = "controld_ack_event_directly";
 
 pub(crate) fn set_agent(xml: &mut XmlBuilder, resource: NodeId, agent: &Agent) {

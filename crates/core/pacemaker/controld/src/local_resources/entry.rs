@@ -50,6 +50,15 @@ impl EntryWriter<'_> {
         self.add_as(xml, parent, op, (task, ids, reason));
     }
 
+    /// [LRM-21] Adds the entry of a monitor that is active and failing. The entry has the call ID,
+    /// but no result, because only the last failure may show one.
+    pub(crate) fn add_failing_monitor(self, xml: &mut XmlBuilder, parent: NodeId, op: &Op) {
+        let mut active = Op { exec_ms: 0, queue_ms: 0, ..op.clone() };
+        mark_pending(&mut active, op.recorded_change_s());
+        active.call_id = op.call_id;
+        self.add(xml, parent, &active);
+    }
+
     /// Adds an action only as the last action, even if it has failed.
     pub(crate) fn add_last(self, xml: &mut XmlBuilder, parent: NodeId, op: &Op) {
         let (task, mut ids, reason) = entry_identity(op);

@@ -108,7 +108,11 @@ impl LocalResources {
         let pending =
             pending.iter().copied().filter(|op| last.is_none() && !shows_claim || !hides_role(op));
         for op in recurring.chain(pending) {
-            self.entry_writer(agent, op, ORIGIN).add(xml, resource, op);
+            let writer = self.entry_writer(agent, op, ORIGIN);
+            match record.is_some_and(|record| record.is_displaced(op)) {
+                true => writer.add_failing_monitor(xml, resource, op),
+                false => writer.add(xml, resource, op),
+            }
         }
         if shows_claim {
             self.add_claim(now, xml, resource, rsc);

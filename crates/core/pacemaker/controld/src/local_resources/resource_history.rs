@@ -88,6 +88,17 @@ impl ResourceHistory {
         self.recurring.iter().find(|it| needs_recovery(it) && it.op_key() != last.op_key())
     }
 
+    /// [LRM-21] Whether a monitor's result is a failure whose entry shows another one.
+    pub(crate) fn is_displaced(&self, result: &Op) -> bool {
+        result.has_failed() && self.failed.as_ref().is_some_and(|it| it.op_key() != result.op_key())
+    }
+
+    /// Whether the CIB may have no entry under a monitor's own ID, because it has failed.
+    pub(crate) fn has_failure_of(&self, key: &str) -> bool {
+        let failing = self.recurring.iter().filter(|it| it.has_failed());
+        failing.chain(&self.failed).any(|it| it.op_key() == key)
+    }
+
     pub(crate) fn set_failure(&mut self, failure: Op) {
         (self.failed, self.has_recovered, self.has_restarted) = (Some(failure), false, false);
     }

@@ -9,7 +9,9 @@ use pcmk_types::{ExecStatus, FeatureSet, Task};
 use sansio::edge::Level;
 use sansio::{Now, mutant};
 
+use crate::local_resources::cib::UPDATE_ORIGIN;
 use crate::local_resources::entry::is_state;
+use crate::local_resources::history;
 use crate::local_resources::op::{ActiveOp, Agent, DeferredResult, Op};
 use crate::local_resources::resources::LocalResources;
 
@@ -94,7 +96,7 @@ impl LocalResources {
     fn restore_displaced_failure(&mut self, latest: &Op, agent: &Agent) {
         let history = self.history.get(&latest.rsc).filter(|_| !is_over(latest));
         let Some(failure) = history.and_then(|it| it.displaced_failure()).cloned() else { return };
-        self.write_entry(&failure, agent, 0);
+        self.write_entry_from(&failure, agent, 0, history::ORIGIN);
         if let Some(history) = self.history.get_mut(&latest.rsc) {
             history.set_failure(failure);
         }
@@ -146,6 +148,9 @@ impl LocalResources {
             return false;
         }
         if let Some(agent) = agent.filter(|_| !op.is_deleted) {
+            if op.interval_ms > 0 && op.has_failed() && active.is_some_and(|it| !it.has_result) {
+                self.record_failing_monitor(op, agent);
+            }
             self.write_entry(op, agent, active.map_or(0, |active| active.lock_s));
             return true;
         }
@@ -153,6 +158,16 @@ impl LocalResources {
         let text = format!("Not recording {} result in CIB because {reason}", op.op_key());
         self.log(Level::Notice, text);
         false
+    }
+
+    /// [LRM-21] Shows that a monitor whose first run has failed is active, if another monitor can
+    /// replace that failure. The scheduler would otherwise request the two in turn, without end.
+    fn record_failing_monitor(&mut self, op: &Op, agent: &Agent) {
+        if self.in_flight(&op.rsc).any(|it| it.interval_ms > 0 && it.op_key() != op.op_key()) {
+            let (mut xml, resource) = self.history_update(&op.rsc, agent);
+            self.entry_writer(agent, op, UPDATE_ORIGIN).add_failing_monitor(&mut xml, resource, op);
+            self.modify_status(xml);
+        }
     }
 
     /// Deletes the entry of a cancelled action where that is due. Returns whether the DC needs a
@@ -175,9 +190,7 @@ impl LocalResources {
             }
             self.end_ignored_failure(op);
             // The entry of the last failure stays, so the DC might see no deletion.
-            let record = self.history.get(&op.rsc);
-            let failed = record.and_then(|record| record.failed.as_ref());
-            return failed.is_some_and(|failed| failed.op_key() == op.op_key());
+            return self.history.get(&op.rsc).is_some_and(|it| it.has_failure_of(&op.op_key()));
         }
         op.is_deleted
     }

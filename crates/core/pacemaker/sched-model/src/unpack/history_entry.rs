@@ -53,6 +53,9 @@ impl Cluster {
         on_fail: &mut OnFail,
     ) {
         let Some(mut op) = self.read_recorded_op(rsc, node, entry) else { return };
+        if op.status == ExecStatus::Pending && !self.histories[entry].is_pending() {
+            return;
+        }
         let expired = self.check_expiry(&op);
         let recorded_rc = op.rc;
         self.remap_result(&mut op, on_fail, expired);

@@ -6,7 +6,7 @@ use cib_status::Held;
 use pcmk_types::key::{clone_strip, clone_zero, op_key};
 use pcmk_types::number::integer;
 use pcmk_types::score::INFINITY;
-use pcmk_types::{ExecStatus, Task};
+use pcmk_types::Task;
 
 use crate::cluster::{Cluster, LocationKind};
 use crate::definition::{ResourceDefinition, ResourceKind};
@@ -246,8 +246,7 @@ impl Cluster {
             let entry = &self.histories[*entry];
             let task = entry.task.clone().unwrap_or_default();
             let interval_ms = entry.interval_ms;
-            if interval_ms == 0 || entry.status == Some(ExecStatus::Pending) || entry.is_recovered()
-            {
+            if interval_ms == 0 || entry.is_pending() || entry.is_recovered() {
                 continue;
             }
             let key = op_key(&self[rsc].id, &task, interval_ms);
