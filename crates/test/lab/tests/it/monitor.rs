@@ -102,3 +102,23 @@ fn html_pages_and_external_agent_calls_match_upstream() {
     wait_for("their end", TIMEOUT, || lab.run_in(1, &["pidof", "crm_mon"]).is_err());
     wait_for_same_output(&lab, "page", &["OFFLINE"]);
 }
+
+#[test]
+fn the_agent_cluster_mon_finds_and_stops_its_daemon() {
+    let (lab, _machine) = light(Spec::new(1));
+    lab.start_stack(&[1]).unwrap();
+    wait_for("a node online", TIMEOUT, || lab.run_in(1, &["crm_mon", "-1"]).is_ok());
+    let tree = tree_in_nodes(&lab);
+    let agent = |action: &str| {
+        let script = format!(
+            "OCF_ROOT={tree}/usr/lib/ocf HA_SBIN_DIR={tree}/usr/sbin OCF_RESOURCE_INSTANCE=page \
+             {tree}/usr/lib/ocf/resource.d/pacemaker/ClusterMon {action} >/dev/null 2>&1; echo $?"
+        );
+        run(&lab, &script).trim().to_owned()
+    };
+    assert_eq!(
+        ["monitor", "start", "monitor", "stop", "monitor"].map(agent),
+        ["7", "0", "0", "0", "7"]
+    );
+    wait_for("its exit", TIMEOUT, || lab.run_in(1, &["pidof", "crm_mon"]).is_err());
+}
