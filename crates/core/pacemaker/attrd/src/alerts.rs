@@ -5,7 +5,7 @@ mod executor;
 
 use std::collections::BTreeSet;
 
-use agents::alerts::{Alert, Event, Timestamp, ZoneName, alert_invocations, unpack};
+use agents::alerts::{Alert, Event, Timestamp, ZoneName, alert_invocations, unpack, validity};
 use ha_xml::Document;
 use messaging::ipc::Codec;
 use pcmk_proto::cib::Incoming;
@@ -23,6 +23,8 @@ use executor::ExecutorLink;
 
 pub(crate) struct Alerts {
     configured: Vec<Alert>,
+    /// If the alerts depend on rules: the CIB manager's reply, and when to evaluate it again.
+    with_rules: Option<(Document, Mono)>,
     /// The pending queries for the CIB's `alerts` section.
     config_calls: BTreeSet<i32>,
     zone_name: Option<ZoneName>,
@@ -35,6 +37,7 @@ impl Alerts {
     pub(crate) fn new(codec: Codec, first_conn: u64) -> Self {
         Self {
             configured: Vec::new(),
+            with_rules: None,
             config_calls: BTreeSet::new(),
             zone_name: None,
             executor: ExecutorLink::new(codec, first_conn),
@@ -63,14 +66,21 @@ impl Alerts {
         }
         // A timeout or a lost connection does not mean that there are no alerts.
         let Some(reply) = reply else { return true };
-        let section = Incoming(reply.root()).output().filter(|section| section.is("alerts"));
-        let (rule_input, mut findings) = (RuleInput::at(local_time(now)), Findings::default());
-        self.configured =
-            section.map(|section| unpack(section, &rule_input, &mut findings)).unwrap_or_default();
-        for issue in findings.issues {
+        for issue in self.evaluate(now, reply).issues {
             out.log(Level::Warning, issue.text);
         }
         true
+    }
+
+    fn evaluate(&mut self, now: Now, reply: &Document) -> Findings {
+        let section = Incoming(reply.root()).output().filter(|section| section.is("alerts"));
+        let (time, mut findings) = (local_time(now), Findings::default());
+        self.configured = section
+            .map(|section| unpack(section, &RuleInput::at(time), &mut findings))
+            .unwrap_or_default();
+        let valid_for = section.and_then(|section| validity(section, &findings, time.epoch_s()));
+        self.with_rules = valid_for.map(|duration| (reply.clone(), now.mono + duration));
+        findings
     }
 
     /// Runs the alerts for a value whose write was just sent to the CIB manager.
@@ -82,7 +92,11 @@ impl Alerts {
         name: &str,
         value: &Value,
     ) {
-        if self.configured.is_empty() {
+        if let Some((reply, _)) = self.with_rules.take_if(|(_, until)| *until <= now.mono) {
+            self.evaluate(now, &reply);
+        }
+        // A node's controller deletes `shutdown` when it starts, although it has no such value.
+        if self.configured.is_empty() || !value.was_set {
             return;
         }
         let (id, current) = (cluster.node_id_of(value).unwrap_or(0), value.current.as_deref());

@@ -28,6 +28,8 @@ pub(crate) struct Value {
     pub(crate) remote: bool,
     /// `None` if the value was deleted.
     pub(crate) current: Option<String>,
+    /// Whether the value is set or has been.
+    pub(crate) was_set: bool,
     /// The user who set the value, if ACLs can apply to that user. The value is written to the CIB
     /// as that user.
     pub(crate) user: Option<String>,
@@ -258,6 +260,7 @@ impl AttributeTable {
             return ValueChange { write_after: None, learned_node_id };
         }
         let previous = std::mem::replace(&mut value.current, update.value.clone());
+        value.was_set |= value.current.is_some();
         value.user = user;
         value.deleted_in_cib = false;
         out.log(Level::Notice, describe_change(attribute, from, update, host, previous.as_deref()));

@@ -252,6 +252,7 @@ impl Controller {
                 rt.journal(&event_journal::Event::DcBusy { is_recheck: true });
                 self.abort(Abort::restart("A date rule has changed its result"));
             }
+            Timer::AlertRules => Options::query(rt, &mut self.cib),
             Timer::QuorumSettled => self.abort(Abort::restart("Quorum gained")),
             Timer::NodePending => self.membership().on_node_pending_timeout(),
             Timer::Escalation => self.escalate_shutdown(),

@@ -17,7 +17,7 @@ use sansio::edge::Level;
 
 use self::reader::OptionReader;
 use crate::links::cib::{CibLink, CibReply, CibRequest, Purpose};
-use crate::runtime::Runtime;
+use crate::runtime::{Runtime, Timer};
 use crate::xml::{add, element};
 
 /// The property set that takes precedence, and to which new options are added.
@@ -188,6 +188,11 @@ impl Options {
         let mut findings = Findings::default();
         let alerts =
             find("alerts").map(|list| agents::alerts::unpack(list, &rule_input, &mut findings));
+        let now_s = rt.epoch_s();
+        match find("alerts").and_then(|list| agents::alerts::validity(list, &findings, now_s)) {
+            Some(delay) => rt.arm(Timer::AlertRules, delay),
+            None => rt.disarm(Timer::AlertRules),
+        }
         options.invalid.extend(findings.issues.into_iter().map(|issue| issue.text));
         for warning in options.invalid.iter().filter(|warning| !self.invalid.contains(warning)) {
             rt.log(Level::Warning, warning.clone());

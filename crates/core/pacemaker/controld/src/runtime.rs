@@ -57,6 +57,8 @@ sansio::timers! {
         Recheck => "recheck",
         /// A date rule of the current graph has changed its result.
         RuleChange => "rule",
+        /// A rule in the configuration of the alerts may have changed its result.
+        AlertRules => "alerts",
         /// The membership has settled after quorum was gained.
         QuorumSettled => "quorum",
         /// `node-pending-timeout`

@@ -37,4 +37,6 @@ mod unpack;
 
 pub use event::{AlertInvocation, Event, ResourceResult, alert_invocations};
 pub use timestamp::{Timestamp, ZoneName, format_timestamp, zone_abbreviation};
-pub use unpack::{Alert, AttributeFilter, DEFAULT_FORMAT, DEFAULT_TIMEOUT_MS, EventFilter, unpack};
+pub use unpack::{
+    Alert, AttributeFilter, DEFAULT_FORMAT, DEFAULT_TIMEOUT_MS, EventFilter, unpack, validity,
+};

@@ -1,6 +1,7 @@
 //! Reads the `alerts` section of the CIB.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use ha_xml::NodeRef;
 use pcmk_types::boolean::is_true;
@@ -164,6 +165,18 @@ pub fn unpack(
     }
     list.reverse();
     list
+}
+
+/// How long the result of [`unpack()`] at `now_s` is valid, or `None` if it depends on no rule.
+///
+/// The time at which a `date_spec` changes its result is not known, so it is at most until the next
+/// full minute.
+pub fn validity(section: NodeRef<'_>, findings: &Findings, now_s: i64) -> Option<Duration> {
+    section.descendants().find(|element| element.is("rule"))?;
+    let next_minute_s = 60 - now_s.rem_euclid(60);
+    let change_s = findings.next_change.map(|time| time.epoch_s().saturating_sub(now_s));
+    let seconds = change_s.unwrap_or(next_minute_s).clamp(1, next_minute_s);
+    Some(Duration::from_secs(seconds.unsigned_abs()))
 }
 
 fn warn(findings: &mut Findings, text: String) {

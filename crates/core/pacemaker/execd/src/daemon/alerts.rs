@@ -17,6 +17,8 @@ const DRAIN_GRACE: Duration = Duration::from_secs(5);
 /// How many alert agents run at once. The rest of the driver's limit on child processes is reserved
 /// for resource agents.
 const MAX_RUNNING: usize = 512;
+/// How many more may run, one for each other alert, so that an agent that hangs does not hold up all.
+const RESERVED: usize = 16;
 /// How many alerts may be queued in addition to the running ones.
 const MAX_WAITING: usize = 20_000;
 
@@ -26,7 +28,8 @@ pub(super) struct Alerts {
     /// The number of alerts that have been started. Agents receive it as `CRM_alert_node_sequence`.
     sequence: u64,
     running: BTreeMap<u64, Alert>,
-    waiting: VecDeque<Alert>,
+    /// The queue of each alert ID. None is empty.
+    waiting: BTreeMap<String, VecDeque<Alert>>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -40,6 +43,24 @@ struct Alert {
 }
 
 impl Alerts {
+    fn waiting_count(&self) -> usize {
+        self.waiting.values().map(VecDeque::len).sum()
+    }
+
+    /// Dequeues the oldest run of the alert with the fewest running agents, if there is room.
+    fn take_next(&mut self) -> Option<Alert> {
+        let running = |id: &String| self.running.values().filter(|it| it.id == *id).count();
+        let (count, id) = self.waiting.keys().map(|id| (running(id), id)).min()?;
+        let limit = if count == 0 { MAX_RUNNING + RESERVED } else { MAX_RUNNING };
+        let id = Some(id).filter(|_| self.running.len() < limit)?.clone();
+        let queue = self.waiting.get_mut(&id)?;
+        let alert = queue.pop_front();
+        if queue.is_empty() {
+            self.waiting.remove(&id);
+        }
+        alert
+    }
+
     /// How long a shutdown waits for the running alerts, or `None` if there are none.
     pub(super) fn drain_timeout(&self) -> Option<Duration> {
         let longest_ms = self.running.values().map(|alert| alert.timeout_ms).max()?;
@@ -60,7 +81,7 @@ impl Executor {
         if self.stopping {
             return 0;
         }
-        if self.alerts.waiting.len() >= MAX_WAITING {
+        if self.alerts.waiting.contains_key(&id) && self.alerts.waiting_count() >= MAX_WAITING {
             let text = format!(
                 "Cannot send alert {id}: the limit of {MAX_WAITING} waiting alerts is reached"
             );
@@ -74,18 +95,16 @@ impl Executor {
             !name.is_empty() && !name.contains(['=', '\0']) && !value.contains('\0')
         });
         let timeout_ms = data.number("lrmd_timeout");
-        self.alerts.waiting.push_back(Alert { id, client, path, timeout_ms, variables });
+        let queue = self.alerts.waiting.entry(id.clone()).or_default();
+        queue.push_back(Alert { id, client, path, timeout_ms, variables });
         self.start_next_alert();
         0
     }
 
-    /// Starts the oldest waiting alert, unless [`MAX_RUNNING`] are running. The time in the queue
-    /// does not count towards its timeout.
+    /// Starts a waiting alert if there is room. The time in the queue does not count towards its
+    /// timeout.
     fn start_next_alert(&mut self) {
-        if self.alerts.running.len() >= MAX_RUNNING {
-            return;
-        }
-        let Some(mut alert) = self.alerts.waiting.pop_front() else { return };
+        let Some(mut alert) = self.alerts.take_next() else { return };
         self.log(Level::Info, format!("Executing alert {} for {}", alert.id, alert.client));
         self.alerts.sequence += 1;
         let number = self.alerts.sequence;
@@ -108,15 +127,19 @@ impl Executor {
         }));
         self.alerts.running.insert(number, alert);
         debug_assert!(
-            self.alerts.waiting.is_empty() || self.alerts.running.len() == MAX_RUNNING,
+            self.alerts.waiting.is_empty() || self.alerts.running.len() >= MAX_RUNNING,
             "an alert waits although there is room"
         );
     }
 
-    /// Exits because the wait for alerts at shutdown has timed out.
+    /// Exits because the wait for alerts at shutdown has timed out. The running agents are killed,
+    /// because nothing would enforce their timeouts.
     pub(super) fn abandon_alerts(&mut self) {
-        let count = self.alerts.running.len() + self.alerts.waiting.len();
+        let count = self.alerts.running.len() + self.alerts.waiting_count();
         self.log(Level::Warning, format!("Exiting although {count} alerts have not completed"));
+        let agents =
+            self.children.iter().filter(|(_, owner)| matches!(owner, ChildOwner::Alert(_)));
+        agents.for_each(|(child, _)| self.out.push(Output::Kill(*child)));
         self.exit();
     }
 

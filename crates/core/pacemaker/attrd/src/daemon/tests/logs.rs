@@ -68,6 +68,20 @@ fn an_alert_has_the_id_of_a_node_that_the_update_names() {
 }
 
 #[test]
+fn a_value_that_was_never_set_causes_no_alert() {
+    let mut world = World::with_alert();
+    let mut alerts_after = |request: &str| {
+        world.request(1, request);
+        world.settle();
+        world.members[&1].to_executor.concat().matches("CRM_alert_attribute_name=\"a\"").count()
+    };
+    assert_eq!(alerts_after(r#"<x task="update" attr_name="a"/>"#), 0);
+    assert_eq!(alerts_after(r#"<x task="refresh"/>"#), 0);
+    assert_eq!(alerts_after(r#"<x task="update" attr_name="a" attr_value="1"/>"#), 1);
+    assert_eq!(alerts_after(r#"<x task="update" attr_name="a"/>"#), 2);
+}
+
+#[test]
 fn a_secret_for_an_unknown_node_is_masked() {
     let mut world = World::new(1);
     world.request(

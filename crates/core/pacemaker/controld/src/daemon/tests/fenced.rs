@@ -190,6 +190,23 @@ fn alerts_and_their_invalid_values_are_logged() {
 }
 
 #[test]
+fn alerts_are_read_again_each_minute_if_they_have_a_rule() {
+    let rule = "<rule id='r'><date_expression id='d' operation='date_spec'>\
+        <date_spec id='s' hours='9-16'/></date_expression></rule>";
+    for (rule, queries) in [("", 0), (rule, 1)] {
+        let mut kit = Kit::member();
+        let options = format!(
+            "<found><crm_config/><alerts><alert id='a' path='/bin/tell'>\
+             <meta_attributes id='m'>{rule}</meta_attributes></alert></alerts></found>"
+        );
+        kit.load_options(&ha_xml::Document::parse(options.as_bytes()).expect("XML"));
+        kit.sent.clear();
+        kit.advance(60);
+        assert_eq!(kit.count("cib_shm", &["//alerts"]), queries);
+    }
+}
+
+#[test]
 fn an_alert_variable_may_have_any_name() {
     let mut kit = Kit::member();
     let options = "<found><crm_config/><alerts><alert id='a' path='/bin/tell'>\

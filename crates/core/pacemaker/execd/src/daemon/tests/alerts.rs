@@ -5,8 +5,12 @@ use sansio::edge::{Input, Output, Spawn};
 use super::Bench;
 
 fn send(bench: &mut Bench, number: u32) -> i32 {
+    send_to(bench, "a", number)
+}
+
+fn send_to(bench: &mut Bench, id: &str, number: u32) -> i32 {
     bench.request(&format!(
-        "<lrmd_command lrmd_op='lrmd_alert_exec'><lrmd_calldata><lrmd_alert lrmd_alert_id='a' \
+        "<lrmd_command lrmd_op='lrmd_alert_exec'><lrmd_calldata><lrmd_alert lrmd_alert_id='{id}' \
          lrmd_alert_path='/a' lrmd_timeout='30000'><attributes CRM_alert_rsc='{number}'/>\
          </lrmd_alert></lrmd_calldata></lrmd_command>"
     ))
@@ -45,4 +49,17 @@ fn the_queue_of_alerts_is_bounded() {
         bench.outputs.clear();
     }
     assert_eq!(send(&mut bench, 0), -105);
+}
+
+#[test]
+fn a_hanging_alert_does_not_hold_up_another_one() {
+    let mut bench = Bench::new();
+    (0..600).for_each(|number| assert_eq!(send(&mut bench, number), 0));
+    assert_eq!(bench.spawned().len(), 512);
+    (1..=3).for_each(|number| assert_eq!(send_to(&mut bench, "b", number), 0));
+    for number in 1..=3 {
+        let [agent] = &bench.spawned()[..] else { panic!("one agent must start") };
+        assert_eq!(variable(agent, "CRM_alert_rsc"), number);
+        bench.exit_agent(agent.child, 0);
+    }
 }
