@@ -15,15 +15,6 @@ use crate::{History, NodeState, Record, Times};
 pub const RECORDED_TIME: &str = "recorded-rc-change";
 /// [CLAIM-17] On a failed stop: whether the instance may still be promoted.
 pub const MAY_BE_PROMOTED: &str = "may-be-promoted";
-/// [LRM-19] On a resource's history: the [`failure_mark`] of a failure that has been recovered.
-pub const RECOVERED: &str = "recovered";
-/// [LRM-19] The suffix of that value, if the resource has been started since the failure.
-pub const RESTARTED: &str = ":restarted";
-
-/// Identifies a failure by its call ID and its time. A monitor can fail several times in one call.
-pub fn failure_mark(call_id: i32, changed_s: i64) -> String {
-    format!("{call_id}:{changed_s}")
-}
 const CLAIM_ORIGIN: &str = "claim";
 const REFRESHED_CLAIM_ORIGIN: &str = "refreshed_claim";
 /// [CLAIM-18] The attribute in which a request for a refresh lists the deleted resources.

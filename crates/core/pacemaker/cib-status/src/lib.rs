@@ -9,16 +9,15 @@ mod entry;
 mod history;
 mod node;
 mod record;
+mod recovery;
 mod verdict;
 
 pub use edit::{add, set};
-pub use entry::{
-    ClaimEntry, Entry, MAY_BE_PROMOTED, RECORDED_TIME, RECOVERED, REMOVED_RESOURCES, RESTARTED,
-    failure_mark,
-};
+pub use entry::{ClaimEntry, Entry, MAY_BE_PROMOTED, RECORDED_TIME, REMOVED_RESOURCES};
 pub use history::{EXPECTED_ARRIVAL, History, MIGRATING_TO, OwedNotification};
 pub use node::{
     NodeState, UNFENCED, UNFENCING_FAILED, cluster_nodes, histories, nodes, remote_address,
 };
 pub use record::{Record, Times};
+pub use recovery::{KNOWN_FAILURE, RECOVERED, Recovery, failure_mark};
 pub use verdict::{Held, Hold, Selection, Verdict};

@@ -11,6 +11,7 @@ use crate::attributes::Attrs;
 use crate::cluster::Cluster;
 use crate::definition::ResourceKind;
 use crate::flags::{ActionFlags, RscFlags};
+use crate::history::RscHistory;
 use crate::ids::{ActionIdx, NodeIdx, RscIdx};
 use crate::node::NodeKind;
 use crate::role::{NoQuorumPolicy, OnFail, Requires, Role};
@@ -455,11 +456,24 @@ impl Cluster {
     pub fn clear_failcount(&mut self, rsc: RscIdx, node: NodeIdx, reason: &str) -> ActionIdx {
         let action = self.task_action(rsc, Task::ClearFailcount, Some(node), false);
         self.actions[action].set_meta("op_no_wait", "true");
+        if self.verdict.is_planned {
+            let mark = self.last_failure_mark(rsc, node).unwrap_or_else(|| "none".to_owned());
+            self.actions[action].set_meta(cib_status::KNOWN_FAILURE, &mark);
+        }
         let (id, host) = (&self[rsc].id, &self[node].name);
         let key = op_key(id, &Task::ClearFailcount, 0);
         let text = format!("Clearing failure of {id} on {host} because {reason} | {key}");
         self.reports.notice("pe__clear_failcount", text);
         action
+    }
+
+    /// [LRM-10] Identifies the last failure that the input shows for a resource on a node.
+    fn last_failure_mark(&self, rsc: RscIdx, node: NodeIdx) -> Option<String> {
+        let name = self[rsc].history_name.as_deref().unwrap_or(&self[rsc].id);
+        let entries =
+            self.histories.for_resource(&self[node].name, name).flat_map(RscHistory::entries);
+        let failure = entries.map(|it| &self.histories[it]).find(|it| it.is_last_failure)?;
+        Some(cib_status::failure_mark(failure.call_id, failure.recorded_change()?))
     }
 
     /// Schedules the deletion of a resource's history on a node.

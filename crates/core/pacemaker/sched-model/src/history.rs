@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 
-use cib_status::{ClaimEntry, OwedNotification};
+use cib_status::{ClaimEntry, OwedNotification, Recovery};
 use pcmk_types::key::{compare_transition_numbers, key_of_magic, parse_transition_key};
 use pcmk_types::{ExecStatus, ocf};
 use pcmk_types::{FeatureSet, Task};
@@ -105,21 +105,25 @@ impl HistoryEntry {
         self.status == Some(ExecStatus::Pending) && !(self.interval_ms > 0 && self.call_id > 0)
     }
 
-    /// [LRM-19] Whether this is a failure that its node has marked as recovered.
-    pub fn is_recovered(&self) -> bool {
-        self.recovery_suffix().is_some()
+    /// [LRM-19] What the node has done about this entry, if it is the last failure.
+    pub(crate) fn recovery(&self) -> Option<Recovery> {
+        let history = self.element.get().parent().filter(|_| self.is_last_failure)?;
+        Recovery::read(history.attr(cib_status::RECOVERED)?, self.call_id, self.recorded_change()?)
+    }
+
+    /// [LRM-19] Whether this is a failure that has ended, whatever its `on-fail`.
+    pub(crate) fn is_recovered(&self) -> bool {
+        self.recovery() >= Some(Recovery::Complete)
     }
 
     /// [LRM-19] Whether this is a failure after which its node has started the resource again.
     pub(crate) fn is_restarted(&self) -> bool {
-        self.recovery_suffix() == Some(cib_status::RESTARTED)
+        self.recovery() == Some(Recovery::Restarted)
     }
 
-    fn recovery_suffix(&self) -> Option<&str> {
-        let history = self.element.get().parent().filter(|_| self.is_last_failure)?;
-        let mark = history.attr(cib_status::RECOVERED)?;
-        let own = cib_status::failure_mark(self.call_id, self.recorded_change()?);
-        mark.strip_prefix(&own).filter(|suffix| ["", cib_status::RESTARTED].contains(suffix))
+    /// [LRM-19] Whether this is a failure that shows neither parameters nor an active monitor.
+    pub fn is_superseded(&self) -> bool {
+        self.is_recovered() || self.interval_ms > 0 && self.recovery().is_some()
     }
 
     /// The time to show for this entry. The planner may have advanced

@@ -153,12 +153,14 @@ impl LocalResources {
                 "Ignoring request to clear failures: it lacks a resource or node".into(),
             );
         };
-        if node.eq_ignore_ascii_case(&self.node.name) && self.is_lost_connection(rsc) {
+        let parameters = action.child("attributes").map(DataElement::new);
+        let of = |name: &str| parameters.and_then(|all| all.attr(name));
+        let known = of(&format!("CRM_meta_{}", cib_status::KNOWN_FAILURE));
+        let is_new = known.zip(self.history.get(rsc)).is_some_and(|(it, own)| own.fails_since(it));
+        if node.eq_ignore_ascii_case(&self.node.name) && (is_new || self.is_lost_connection(rsc)) {
             let text = format!("Not clearing the failure of {rsc}, which has yet to be recovered");
             return self.log(Level::Info, text);
         }
-        let parameters = action.child("attributes").map(DataElement::new);
-        let of = |name: &str| parameters.and_then(|all| all.attr(name));
         let task = of("CRM_meta_clear_failure_op").map(Task::from);
         let interval_ms =
             parameters.map_or(0, |all| all.milliseconds("CRM_meta_clear_failure_interval"));

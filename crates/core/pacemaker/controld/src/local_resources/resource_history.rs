@@ -1,7 +1,9 @@
 //! The results that the controller keeps for one resource, and how a new result replaces them.
 
+use cib_status::Recovery;
 use pcmk_types::{ExecStatus, Task, ocf};
 use sansio::mutant;
+use sched_model::role::OnFail;
 
 use crate::local_resources::entry::is_state;
 use crate::local_resources::op::{Agent, Op, Parameters};
@@ -12,10 +14,8 @@ pub(crate) struct ResourceHistory {
     pub(crate) agent: Agent,
     /// The last action that failed.
     pub(crate) failed: Option<Op>,
-    /// Whether the resource has recovered since the last failure, even if that has been cleared.
-    pub(crate) has_recovered: bool,
-    /// Whether a start has succeeded since the last failure.
-    pub(crate) has_restarted: bool,
+    /// What has been done about the last failure, even if that has been cleared.
+    pub(crate) recovery: Option<Recovery>,
     /// The last non-recurring action, even if it failed. A failed action may have changed the
     /// resource, so it stays here when its failure is cleared.
     pub(crate) last: Option<Op>,
@@ -55,7 +55,7 @@ impl ResourceHistory {
     /// new failure empties it.
     pub(crate) fn recovery_mark(&self, result: Option<&Op>) -> Option<String> {
         if result.is_some_and(Op::has_failed) {
-            return self.has_recovered.then(String::new);
+            return self.recovery.map(|_| String::new());
         }
         let failure = self.failed.as_ref().filter(|it| !(it.is_probe() && found_active(it)))?;
         if mutant::active("LRM-19/remove")
@@ -63,29 +63,38 @@ impl ResourceHistory {
         {
             return None;
         }
-        let ending = result.filter(|it| self.ends_failure(it));
-        let has_restarted = self.has_restarted || ending.is_some_and(|it| it.action == Task::Start);
-        let suffix = if has_restarted { cib_status::RESTARTED } else { "" };
-        (self.has_recovered || ending.is_some()).then(|| {
-            cib_status::failure_mark(failure.call_id, failure.recorded_change_s()) + suffix
-        })
+        let recovery = self.recovery.max(result.and_then(|it| self.recovery_by(it)))?;
+        Some(recovery.mark(failure.call_id, failure.recorded_change_s()))
     }
 
-    /// Whether the scheduler takes a result that has not failed for the end of the last failure.
-    fn ends_failure(&self, result: &Op) -> bool {
-        result.status == Some(ExecStatus::Done)
-            && self.failed.as_ref().is_some_and(|failed| match &result.action {
-                Task::Start | Task::Stop | Task::Promote | Task::MigrateFrom => true,
-                Task::Demote => failed.has_on_fail("demote"),
-                Task::Monitor => result.interval_ms > 0 && failed.op_key() == result.op_key(),
-                other => other.is_reload(),
-            })
+    /// What a result that has not failed does about the last failure.
+    fn recovery_by(&self, result: &Op) -> Option<Recovery> {
+        let failed = self.failed.as_ref().filter(|_| result.status == Some(ExecStatus::Done))?;
+        let is_complete = match &result.action {
+            Task::Start => return Some(Recovery::Restarted),
+            Task::Demote => return Some(Recovery::Demoted),
+            Task::Stop | Task::Promote | Task::MigrateFrom => true,
+            Task::Monitor => result.interval_ms > 0 && failed.op_key() == result.op_key(),
+            other => other.is_reload(),
+        };
+        is_complete.then_some(Recovery::Complete)
     }
 
-    /// [LRM-20] Another monitor that is still failing, if the last failure calls for no recovery.
+    /// [LRM-20] A monitor that is still failing, and calls for a stronger response than the last
+    /// failure does.
     pub(crate) fn displaced_failure(&self) -> Option<&Op> {
-        let last = self.failed.as_ref().filter(|it| self.has_recovered || !needs_recovery(it))?;
-        self.recurring.iter().find(|it| needs_recovery(it) && it.op_key() != last.op_key())
+        let last = self.failed.as_ref()?;
+        let least = if self.recovery >= Some(Recovery::Complete) { 0 } else { severity(last) };
+        let others = self.recurring.iter().filter(|it| it.op_key() != last.op_key());
+        others.filter(|it| severity(it) > least).max_by_key(|it| severity(it))
+    }
+
+    /// [LRM-10] Whether a monitor is failing, and the last failure is not the one with this mark.
+    pub(crate) fn fails_since(&self, mark: &str) -> bool {
+        self.recurring.iter().any(|it| severity(it) > 0)
+            && self.failed.as_ref().is_some_and(|it| {
+                cib_status::failure_mark(it.call_id, it.recorded_change_s()) != mark
+            })
     }
 
     /// [LRM-21] Whether a monitor's result is a failure whose entry shows another one.
@@ -100,7 +109,7 @@ impl ResourceHistory {
     }
 
     pub(crate) fn set_failure(&mut self, failure: Op) {
-        (self.failed, self.has_recovered, self.has_restarted) = (Some(failure), false, false);
+        (self.failed, self.recovery) = (Some(failure), None);
     }
 
     pub(crate) fn update(&mut self, op: &Op) {
@@ -110,9 +119,8 @@ impl ResourceHistory {
         }
         if op.has_failed() {
             self.set_failure(op.clone());
-        } else if self.ends_failure(op) {
-            self.has_recovered = true;
-            self.has_restarted |= op.action == Task::Start;
+        } else {
+            self.recovery = self.recovery.max(self.recovery_by(op));
         }
         if op.interval_ms == 0 && !op.is_cancelled() {
             self.last = Some(op.clone());
@@ -141,7 +149,21 @@ fn found_active(op: &Op) -> bool {
     op.action == Task::Monitor && op.status == Some(ExecStatus::Done) && is_active
 }
 
-fn needs_recovery(op: &Op) -> bool {
-    let is_degraded = [ocf::DEGRADED, ocf::DEGRADED_PROMOTED].contains(&op.exit);
-    op.has_failed() && !is_degraded && !op.has_on_fail("ignore")
+/// Ranks the response to a result by the `on-fail` with which it was requested. It is 0 if there is
+/// no response.
+fn severity(op: &Op) -> u32 {
+    if !op.has_failed() || [ocf::DEGRADED, ocf::DEGRADED_PROMOTED].contains(&op.exit) {
+        return 0;
+    }
+    let policies = [
+        ("ignore", OnFail::Ignore),
+        ("demote", OnFail::Demote),
+        ("restart-container", OnFail::RestartContainer),
+        ("block", OnFail::Block),
+        ("stop", OnFail::Stop),
+        ("standby", OnFail::Standby),
+        ("fence", OnFail::Fence),
+    ];
+    let found = policies.into_iter().find(|(name, _)| op.has_on_fail(name));
+    found.map_or(OnFail::Restart, |(_, on_fail)| on_fail).severity()
 }

@@ -92,7 +92,7 @@ impl LocalResources {
     }
 
     /// [LRM-20] Records a monitor's failure again, if that of another monitor has replaced its entry
-    /// and no longer causes a recovery. The executor reports a result only when it changes.
+    /// and causes a weaker response or none. The executor reports a result only when it changes.
     fn restore_displaced_failure(&mut self, latest: &Op, agent: &Agent) {
         let history = self.history.get(&latest.rsc).filter(|_| !is_over(latest));
         let Some(failure) = history.and_then(|it| it.displaced_failure()).cloned() else { return };
@@ -102,15 +102,15 @@ impl LocalResources {
         }
     }
 
-    /// [LRM-19] Marks the ignored failure of a cancelled monitor as recovered. The scheduler would
-    /// take its entry for a monitor that is still active.
-    fn end_ignored_failure(&mut self, cancelled: &Op) {
+    /// [LRM-19] Marks the failure of a cancelled monitor. The scheduler would take its entry for a
+    /// monitor that is still active.
+    fn mark_cancelled_failure(&mut self, cancelled: &Op) {
         let Some(history) = self.history.get_mut(&cancelled.rsc) else { return };
-        let is_own = |it: &Op| it.op_key() == cancelled.op_key() && it.has_on_fail("ignore");
-        if history.has_recovered || !history.failed.as_ref().is_some_and(is_own) {
+        let is_own = history.failed.as_ref().is_some_and(|it| it.op_key() == cancelled.op_key());
+        if history.recovery.is_some() || !is_own {
             return;
         }
-        history.has_recovered = true;
+        history.recovery = Some(cib_status::Recovery::Cancelled);
         let (agent, mark) = (history.agent.clone(), history.recovery_mark(None));
         let (mut xml, resource) = self.history_update(&cancelled.rsc, &agent);
         xml.set_on(resource, cib_status::RECOVERED, &mark.unwrap_or_default());
@@ -188,7 +188,7 @@ impl LocalResources {
             if self.delete_degraded_result(op) {
                 return true;
             }
-            self.end_ignored_failure(op);
+            self.mark_cancelled_failure(op);
             // The entry of the last failure stays, so the DC might see no deletion.
             return self.history.get(&op.rsc).is_some_and(|it| it.has_failure_of(&op.op_key()));
         }

@@ -6,6 +6,7 @@ use pcmk_types::{ExecStatus, Task, ocf};
 
 use super::history_entry::RecordedOp;
 use crate::cluster::{Cluster, ParamCheck};
+use crate::definition::{OpConfig, ResourceDefinition};
 use crate::digest::DigestComparison;
 use crate::failcount::FailCountOptions;
 use crate::flags::{OrderingFlags, RscFlags};
@@ -238,6 +239,14 @@ impl Cluster {
                     self.log_probe_found(op, "active");
                 }
             }
+            // [LRM-19] The result that shows the service as running again may have been deleted.
+            ocf::NOT_RUNNING
+                if op.interval_ms > 0
+                    && !self[rsc].is(RscFlags::MANAGED)
+                    && self.histories[op.entry].is_recovered() =>
+            {
+                (op.status, op.rc) = (ExecStatus::Done, op.expected);
+            }
             ocf::NOT_RUNNING => {
                 let expected = op.expected == op.rc;
                 if is_probe || expected || !self[rsc].is(RscFlags::MANAGED) {
@@ -310,7 +319,9 @@ impl Cluster {
         let RecordedOp { rsc, node, interval_ms, .. } = *op;
         let def = Arc::clone(&self[rsc].def);
         let config = def.op(&op.task, interval_ms, true);
-        let meta = self.op_meta(rsc, Some(node), &op.task, interval_ms, config);
+        let successor = successor(&def, op).filter(|_| config.is_none() && self.verdict.is_planned);
+        let interval_ms = successor.map_or(interval_ms, |it| it.interval_ms);
+        let meta = self.op_meta(rsc, Some(node), &op.task, interval_ms, config.or(successor));
         let configured = crate::attributes::get_attr(&meta, "on-fail");
         let on_fail = self.parse_on_fail(rsc, &op.task, interval_ms, configured);
         // [LRM-19] These responses prevent a restart, so they were configured after it.
@@ -330,4 +341,16 @@ impl Cluster {
         }
         (on_fail, role)
     }
+}
+
+/// [SCHED-113] A configured monitor for the active role that a recorded one has checked.
+fn successor<'a>(def: &'a ResourceDefinition, op: &RecordedOp) -> Option<&'a OpConfig> {
+    let is_of_active_role = op.interval_ms > 0 && op.expected != ocf::NOT_RUNNING;
+    def.ops.iter().filter(|_| is_of_active_role).find(|config| {
+        let role = Role::parse(config.role.as_deref());
+        config.name.as_ref() == Some(&op.task)
+            && config.interval_ms > 0
+            && role != Role::Stopped
+            && (role == Role::Promoted) == (op.expected == ocf::PROMOTED)
+    })
 }

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use cib_status::Recovery;
 use pcmk_types::ocf::{self, agent_status_text};
 use pcmk_types::score::INFINITY;
 use pcmk_types::{ExecStatus, Task};
@@ -101,7 +102,9 @@ impl Cluster {
             }
             _ => {
                 self.handle_error(&op, parent, last_failure, on_fail);
-                if self.histories[entry].is_recovered() {
+                let is_demoted = self.histories[entry].recovery() == Some(Recovery::Demoted);
+                if self.histories[entry].is_recovered() || is_demoted && *on_fail == OnFail::Demote
+                {
                     self.end_failure(rsc, on_fail);
                 }
             }

@@ -3,10 +3,10 @@
 use std::sync::Arc;
 
 use cib_status::Held;
+use pcmk_types::Task;
 use pcmk_types::key::{clone_strip, clone_zero, op_key};
 use pcmk_types::number::integer;
 use pcmk_types::score::INFINITY;
-use pcmk_types::Task;
 
 use crate::cluster::{Cluster, LocationKind};
 use crate::definition::{ResourceDefinition, ResourceKind};
@@ -246,7 +246,7 @@ impl Cluster {
             let entry = &self.histories[*entry];
             let task = entry.task.clone().unwrap_or_default();
             let interval_ms = entry.interval_ms;
-            if interval_ms == 0 || entry.is_pending() || entry.is_recovered() {
+            if interval_ms == 0 || entry.is_pending() || entry.is_superseded() {
                 continue;
             }
             let key = op_key(&self[rsc].id, &task, interval_ms);

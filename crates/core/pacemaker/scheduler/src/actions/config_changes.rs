@@ -142,8 +142,7 @@ impl ConfigChecker<'_> {
             return;
         }
         for (offset, entry) in (0_i64..).zip(sorted) {
-            // [LRM-19] A recovered failure shows neither the parameters nor a running monitor.
-            if offset >= start && !self.cluster.histories[entry].is_recovered() {
+            if offset >= start && !self.cluster.histories[entry].is_superseded() {
                 self.compare_operation(rsc, node, entry);
             }
         }

@@ -11,6 +11,7 @@ mod cluster;
 mod deletions;
 mod detail_log;
 mod explain;
+mod failed_monitors;
 mod group_colocations;
 mod guests;
 mod hostile;

@@ -493,6 +493,7 @@ fn a_demotion_does_not_revive_a_recovered_failure() {
         ["", "1:50", "2:500", "2:50"].map(|it| stops(it, "restart")),
         [true, true, true, false]
     );
+    assert_eq!(["restart", "demote"].map(|it| stops("2:50:demoted", it)), [true, false]);
     assert_eq!(["2:50", "2:50:restarted"].map(|it| stops(it, "stop")), [true, false]);
 }
 

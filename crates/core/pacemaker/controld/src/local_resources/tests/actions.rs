@@ -162,8 +162,9 @@ fn the_cancellation_of_a_failed_monitor_is_confirmed() {
     bench.outputs();
     bench.execute("cancel", "CRM_meta_operation='monitor' CRM_meta_interval='10000'");
     let outputs = bench.outputs();
-    assert_eq!(outputs.len(), 2, "{outputs:?}");
-    assert!(outputs[1].starts_with("tell tengine@dc "), "{outputs:?}");
+    // The second output is the mark of LRM-19.
+    assert_eq!(outputs.len(), 3, "{outputs:?}");
+    assert!(outputs[2].starts_with("tell tengine@dc "), "{outputs:?}");
 }
 
 /// [LRM-16]
@@ -189,7 +190,7 @@ pub(super) fn a_failure_is_marked_from_its_recovery_until_the_next_one() {
     bench.execute("monitor", "CRM_meta_interval='10000'");
     bench.exit_agent(1);
     for (task, code, suffix) in [
-        ("demote", 0, None),
+        ("demote", 0, Some(":demoted")),
         ("stop", 0, Some("")),
         ("start", 0, Some(":restarted")),
         ("demote", 0, Some(":restarted")),
@@ -211,16 +212,31 @@ pub(super) fn a_failure_is_marked_from_its_recovery_until_the_next_one() {
 
 /// [LRM-19]
 #[test]
-fn an_ignored_failure_ends_with_its_monitor() {
-    for (policy, is_marked) in [("ignore", true), ("block", false)] {
-        let mut bench = Bench::new().running();
-        bench.execute("monitor", &format!("CRM_meta_interval='10000' CRM_meta_on_fail='{policy}'"));
-        bench.exit_agent(1);
-        bench.execute("cancel", "CRM_meta_operation='monitor' CRM_meta_interval='10000'");
-        let history = bench.resources.history(bench.now);
-        let mut elements = history.0.root().descendants();
-        assert_eq!(elements.any(|it| it.attr(cib_status::RECOVERED).is_some()), is_marked);
+fn the_failure_of_a_cancelled_monitor_is_marked() {
+    let mut bench = Bench::new().running();
+    bench.execute("monitor", "CRM_meta_interval='10000'");
+    bench.exit_agent(1);
+    bench.execute("cancel", "CRM_meta_operation='monitor' CRM_meta_interval='10000'");
+    let history = bench.resources.history(bench.now);
+    let mark = history.0.root().descendants().find_map(|it| it.attr(cib_status::RECOVERED));
+    assert!(mark.is_some_and(|it| it.ends_with(":cancelled")), "{mark:?}");
+}
+
+/// [LRM-20, LRM-21]
+#[test]
+fn a_blocking_failure_outlasts_that_of_a_second_monitor() {
+    let mut bench = Bench::new().running();
+    for meta in ["CRM_meta_interval='60000' CRM_meta_on_fail='block'", "CRM_meta_interval='10000'"]
+    {
+        bench.execute("monitor", meta);
+        bench.exit_agent(7);
     }
+    let history = bench.resources.history(bench.now);
+    let entry =
+        |id| cib_status::Entry::all_in(history.0.root()).find(|it| it.id() == id).expect(id);
+    assert_eq!(entry("web_last_failure_0").key(), "web_monitor_60000");
+    let displaced = entry("web_monitor_10000");
+    assert!(displaced.is_pending() && displaced.call_id().is_some());
 }
 
 /// [LRM-20]

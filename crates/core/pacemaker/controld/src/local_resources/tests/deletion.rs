@@ -162,6 +162,26 @@ fn failures_are_cleared_in_all_three_places() {
     assert!(!left.contains("operation_key=\"web_monitor_10000\" operation=\"monitor\" crm-debug-origin=\"build_active_RAs\" id=\"web_last_failure_0\""));
 }
 
+/// [LRM-10]
+#[test]
+fn the_clearing_of_an_earlier_failure_spares_a_new_one() {
+    for is_known in [true, false] {
+        let mut bench = Bench::new().running();
+        bench.execute("monitor", "CRM_meta_interval='10000'");
+        bench.exit_agent(7);
+        let history = bench.resources.history(bench.now);
+        let failure = cib_status::Entry::all_in(history.0.root()).find(|it| it.is_last_failure());
+        let (call, changed_s) = failure.map(|it| (it.call_id(), it.changed_s())).unwrap();
+        let mark = format!("{}:{}", call.unwrap(), changed_s.unwrap_or(0) - i64::from(!is_known));
+        let text = action("web", "clear_failcount", 0, &format!("CRM_meta_known_failure='{mark}'"));
+        bench.outputs();
+        bench
+            .resources
+            .clear_failures(bench.now, ha_xml::Document::parse(text.as_bytes()).unwrap().root());
+        assert_eq!(bench.outputs().iter().any(|it| it.starts_with("cib-delete")), is_known);
+    }
+}
+
 #[test]
 fn an_action_that_outlasts_a_refresh_leaves_no_entry() {
     let mut bench = Bench::new().running();

@@ -1,0 +1,51 @@
+//! Failures of monitors that have healed, or that are no longer configured.
+
+use crate::cluster::{TestCluster, entry};
+use crate::planned::{PLANNED, without_probes};
+use crate::roles::does;
+
+/// `db` has started, and its monitor with an interval of 10 s has found it stopped.
+fn failed(meta: &[(&str, &str)], monitor: &str, mark: &str) -> TestCluster {
+    let failure = "<lrm_rsc_op id='db_last_failure_0' operation='monitor' interval='10000'
+        operation_key='db_monitor_10000' call-id='9' rc-code='7' op-status='0' last-rc-change='50'
+        transition-key='2:1:0:0f0f0f0f-0000-0000-0000-000000000000'/></lrm_resource>";
+    let history = entry("db", "start", 0).replace("class", &format!("recovered='{mark}' class"));
+    without_probes(1)
+        .primitive("db", meta, &format!("<operations>{monitor}</operations>"))
+        .history(0, history.replace("</lrm_resource>", failure))
+}
+
+fn monitor(interval: &str, on_fail: &str) -> String {
+    format!("<op id='m' name='monitor' interval='{interval}' on-fail='{on_fail}'/>")
+}
+
+/// [LRM-19]
+#[test]
+fn a_healed_resource_counts_as_running_in_maintenance() {
+    for (mark, is_running) in [("9:50", true), ("9:50:cancelled", false), ("", false)] {
+        let small = failed(&[("maintenance", "true")], &monitor("10s", "restart"), mark);
+        let plan = small.status(PLANNED).plan();
+        assert_eq!(!plan[plan.find("db").unwrap()].running_on.is_empty(), is_running, "{mark}");
+    }
+}
+
+/// [LRM-19]
+#[test]
+fn a_cancelled_monitor_starts_again_if_its_failure_is_ignored() {
+    let small = failed(&[], &monitor("10s", "ignore"), "9:50:cancelled").status(PLANNED);
+    assert_eq!(small.actions(), ["db_monitor_10000 one"]);
+}
+
+/// [SCHED-113]
+#[test]
+fn the_failure_of_a_removed_monitor_has_the_policy_of_its_successor() {
+    for (monitor, restarts) in [
+        (String::new(), true),
+        (monitor("20s", "ignore"), false),
+        (monitor("20s", "restart"), true),
+    ] {
+        let small = failed(&[], &monitor, "");
+        assert!(does(&small, "db_stop"), "{monitor}");
+        assert_eq!(does(&small.status(PLANNED), "db_stop"), restarts, "{monitor}");
+    }
+}
