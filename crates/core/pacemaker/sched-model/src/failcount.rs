@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use pcmk_types::key::{clone_strip, last_failure_id, op_key};
 use pcmk_types::number::integer;
-use pcmk_types::score::{INFINITY, add_scores, parse_score_with};
+use pcmk_types::score::{INFINITY, add_scores, parse_score, parse_score_with};
 use pcmk_types::{FeatureSet, Task};
 
 use crate::attributes::{Attrs, get_attr};
@@ -16,7 +16,7 @@ use crate::flags::RscFlags;
 use crate::history::{EntryId, HistoryEntry, RscHistory};
 use crate::ids::{NodeIdx, RscIdx};
 use crate::options::HealthStrategy;
-use crate::role::Role;
+use crate::role::{OnFail, Role};
 
 /// Selects the failures that [`Cluster::fail_count`] includes.
 #[derive(Debug, Clone, Copy, Default)]
@@ -35,15 +35,15 @@ pub struct FailCount {
     pub last: i64,
 }
 
-/// The values of a resource's attributes `PREFIX-NAME#TASK_INTERVAL`, or of `PREFIX-NAME` if
-/// `legacy` is true. For an anonymous clone, the name may have any instance number.
+/// The suffixes and values of a resource's attributes `PREFIX-NAME#TASK_INTERVAL`, or of
+/// `PREFIX-NAME` if `legacy` is true. For an anonymous clone, the name may have any instance number.
 fn failure_attrs<'a>(
     attrs: &'a Attrs,
     prefix: &'a str,
     name: &'a str,
     unique: bool,
     legacy: bool,
-) -> impl Iterator<Item = &'a str> {
+) -> impl Iterator<Item = (&'a str, &'a str)> {
     let start = format!("{prefix}-{name}");
     let range = attrs.range::<str, _>((Bound::Included(start.as_str()), Bound::Unbounded));
     range.take_while(move |(key, _)| key.starts_with(&start)).filter_map(move |(key, value)| {
@@ -56,7 +56,7 @@ fn failure_attrs<'a>(
             rest = &after[end..];
         }
         let is_match = if legacy { rest.is_empty() } else { is_operation_suffix(rest) };
-        is_match.then_some(&**value)
+        is_match.then_some((rest, &**value))
     })
 }
 
@@ -151,11 +151,33 @@ impl Cluster {
             && !self.feature_set.has_schema_4_0();
         let health_scores = &self.options.health_scores;
         let counts = failure_attrs(attrs, "fail-count", name, unique, legacy);
-        let count =
-            counts.filter_map(|value| parse_score_with(value, health_scores)).fold(0, add_scores);
+        let count = counts
+            .filter_map(|(_, value)| parse_score_with(value, health_scores))
+            .fold(0, add_scores);
         let times = failure_attrs(attrs, "last-failure", name, unique, legacy);
-        let last = times.filter_map(integer).max().unwrap_or(0).max(0);
+        let last = times.filter_map(|(_, value)| integer(value)).max().unwrap_or(0).max(0);
         FailCount { count, last }
+    }
+
+    /// [SCHED-114] The fail count without the operations that have `on-fail=ignore`, or `None` if no
+    /// such operation has a count.
+    pub fn failures_not_ignored(&mut self, node: NodeIdx, rsc: RscIdx) -> Option<i32> {
+        let (def, unique) = (Arc::clone(&self[rsc].def), self[rsc].is(RscFlags::UNIQUE));
+        let name = self[rsc].history_name.as_deref().unwrap_or(&self[rsc].id);
+        let name = if unique { name } else { clone_strip(name) };
+        let counts = failure_attrs(&self[node].attrs, "fail-count", name, unique, false);
+        let counts = Vec::from_iter(counts.filter_map(|(suffix, value)| {
+            let (task, interval) = suffix.strip_prefix('#')?.rsplit_once('_')?;
+            Some((Task::from(task), interval.parse().ok()?, parse_score(value)?))
+        }));
+        let (ignored, others): (Vec<_>, Vec<_>) =
+            counts.iter().partition(|(task, interval_ms, _)| {
+                let config = def.op(task, *interval_ms, true);
+                let meta = self.op_meta(rsc, Some(node), task, *interval_ms, config);
+                let configured = get_attr(&meta, "on-fail");
+                self.parse_on_fail(rsc, task, *interval_ms, configured) == OnFail::Ignore
+            });
+        (!ignored.is_empty()).then(|| others.iter().map(|(.., count)| *count).fold(0, add_scores))
     }
 
     /// Whether the failed operation has `on-fail=block`, so that its failure must not expire.

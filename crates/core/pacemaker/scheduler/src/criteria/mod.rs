@@ -141,11 +141,15 @@ pub(crate) fn threshold_reached(
     node: NodeIdx,
 ) -> Option<RscIdx> {
     let threshold = cluster[rsc].migration_threshold;
-    if threshold == 0 || cluster[rsc].is(RscFlags::IGNORE_FAILURE) {
+    let is_planned = cluster.verdict.is_planned;
+    if threshold == 0 || cluster[rsc].is(RscFlags::IGNORE_FAILURE) && !is_planned {
         return None;
     }
     let counting = FailCountOptions { effective: true, fillers: true };
-    let recorded = cluster.fail_count(node, rsc, counting, None).count;
+    let mut recorded = cluster.fail_count(node, rsc, counting, None).count;
+    if recorded > 0 && is_planned {
+        recorded = cluster.failures_not_ignored(node, rsc).unwrap_or(recorded);
+    }
     let failures = if has_fatal_start_failure(cluster, rsc, node) { INFINITY } else { recorded };
     if failures > 0 {
         log_fail_count(cluster, rsc, node, failures);

@@ -49,3 +49,14 @@ fn the_failure_of_a_removed_monitor_has_the_policy_of_its_successor() {
         assert_eq!(does(&small.status(PLANNED), "db_stop"), restarts, "{monitor}");
     }
 }
+
+/// [SCHED-114]
+#[test]
+fn only_the_failures_that_are_not_ignored_reach_the_threshold() {
+    for (operation, stops) in [("monitor_10000", false), ("start_0", true)] {
+        let small = failed(&[("migration-threshold", "1")], &monitor("10s", "ignore"), "")
+            .attribute(0, &format!("fail-count-db#{operation}"), "1");
+        assert!(!does(&small, "db_stop"), "{operation}");
+        assert_eq!(does(&small.status(PLANNED), "db_stop"), stops, "{operation}");
+    }
+}

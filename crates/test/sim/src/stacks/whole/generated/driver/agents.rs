@@ -311,6 +311,8 @@ impl Driver {
         let status = Status::on(&self.world, node).or_else(|| Status::on(&self.world, self.dc()?));
         if status.is_none_or(|status| status.attribute(node, &name) != score) {
             self.truth.episode.switched.insert(call.rsc.clone());
+            // An agent raises its score only in its next action, which can follow a settled cluster.
+            self.truth.expects_no_stop &= self.agents.preferred.is_none();
             self.prediction.iter_mut().for_each(|it| it.has_score_change = true);
             self.set_attribute(node, &name, score);
             // With a transition-delay, the DC is idle for a while before it acts on a new score.
