@@ -287,7 +287,7 @@ impl Executor {
             Timer::UnitDeadline(op) => self.on_unit_timeout(now, op),
             Timer::FencerDeadline(id) => self.on_fencer_deadline(now, id),
             Timer::FencerRetry => self.retry_fencer_connection(),
-            Timer::AlertDrain => self.abandon_alerts(),
+            Timer::AlertDrain => self.abandon_alerts(now),
         }
     }
 

@@ -5,10 +5,11 @@ use std::time::Duration;
 
 use agents::standard::{ActionContext, Standard, interpret_exit};
 use pcmk_types::ExecStatus;
+use sansio::Now;
 use sansio::edge::{ChildEvent, Conn, Level, Output, Spawn, SpawnOptions};
 
 use super::errno::{EINVAL, ENOBUFS};
-use super::{ChildOwner, Executor};
+use super::{ChildOwner, Executor, Timer};
 use crate::request::Request;
 
 /// How long a shutdown waits for alerts, beyond their longest timeout.
@@ -30,6 +31,8 @@ pub(super) struct Alerts {
     running: BTreeMap<u64, Alert>,
     /// The queue of each alert ID. None is empty.
     waiting: BTreeMap<String, VecDeque<Alert>>,
+    /// A shutdown has killed the running agents.
+    is_abandoned: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -132,15 +135,19 @@ impl Executor {
         );
     }
 
-    /// Exits because the wait for alerts at shutdown has timed out. The running agents are killed,
-    /// because nothing would enforce their timeouts.
-    pub(super) fn abandon_alerts(&mut self) {
+    /// Ends the wait for alerts at shutdown. The running agents are killed, because nothing would
+    /// enforce their timeouts. The executor exits when they have, or at the second call.
+    pub(super) fn abandon_alerts(&mut self, now: Now) {
+        if std::mem::replace(&mut self.alerts.is_abandoned, true) {
+            return self.exit();
+        }
         let count = self.alerts.running.len() + self.alerts.waiting_count();
         self.log(Level::Warning, format!("Exiting although {count} alerts have not completed"));
+        self.alerts.waiting.clear();
         let agents =
             self.children.iter().filter(|(_, owner)| matches!(owner, ChildOwner::Alert(_)));
         agents.for_each(|(child, _)| self.out.push(Output::Kill(*child)));
-        self.exit();
+        self.arm(now.mono + DRAIN_GRACE, Timer::AlertDrain);
     }
 
     pub(super) fn on_alert_exit(&mut self, number: u64, event: &ChildEvent) {

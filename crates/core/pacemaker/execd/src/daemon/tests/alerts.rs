@@ -63,3 +63,16 @@ fn a_hanging_alert_does_not_hold_up_another_one() {
         bench.exit_agent(agent.child, 0);
     }
 }
+
+#[test]
+fn a_shutdown_kills_the_agents_that_it_does_not_wait_for() {
+    let mut bench = Bench::new();
+    assert_eq!(send(&mut bench, 1), 0);
+    let agent = bench.spawned().remove(0);
+    bench.input(Input::Stop);
+    bench.advance(35_000);
+    assert!(bench.outputs.contains(&Output::Kill(agent.child)));
+    assert!(!bench.outputs.contains(&Output::Exit { code: 0 }));
+    bench.advance(5_000);
+    assert!(bench.outputs.contains(&Output::Exit { code: 0 }));
+}
