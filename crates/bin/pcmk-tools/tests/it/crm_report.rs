@@ -123,6 +123,26 @@ fn the_history_of_crmsh_finds_the_transitions_in_it() {
 }
 
 #[test]
+fn a_long_period_and_a_log_with_a_relative_path_lose_no_lines() {
+    for from in ["2025-12-18 12:59", "2026-12-18 11:00"] {
+        let directory = ScratchDir::new().expect("a directory");
+        let other =
+            "2026-12-18 12:30:00.123 UTC [7] \0\0\n2026-12-18 12:30:01.123 UTC [7] ERROR: full\n";
+        std::fs::write(directory.path().join("db.log"), other).expect("written");
+        let done = report(
+            &directory,
+            &["-f", from, "-t", "2026-12-18 13:30", "-l", "db.log", "-Sd", "result"],
+        );
+        assert!(done.status.success(), "{done:?}");
+        let file = |name| {
+            std::fs::read_to_string(directory.path().join("result/n1").join(name)).expect(name)
+        };
+        assert!(file("pacemaker.log").contains("in the middle"), "{from}");
+        assert!(file("analysis.txt").contains("ERROR: full"), "{from}");
+    }
+}
+
+#[test]
 fn a_single_node_report_needs_a_valid_start_time() {
     let directory = ScratchDir::new().expect("a folder");
     let done = report(&directory, &["-f", "yesterday", "-S", "archive"]);

@@ -314,12 +314,34 @@ impl Cluster {
         }
     }
 
+    /// [SCHED-113] The newest configured monitor for the active role that a recorded one has checked.
+    fn successor<'a>(&self, def: &'a ResourceDefinition, op: &RecordedOp) -> Option<&'a OpConfig> {
+        if op.interval_ms == 0 || op.expected == ocf::NOT_RUNNING {
+            return None;
+        }
+        let candidates = def.ops.iter().filter(|config| {
+            let role = Role::parse(config.role.as_deref());
+            config.name.as_ref() == Some(&op.task)
+                && config.interval_ms > 0
+                && role != Role::Stopped
+                && (role == Role::Promoted) == (op.expected == ocf::PROMOTED)
+        });
+        let name = self[op.rsc].history_name.as_deref().unwrap_or(&self[op.rsc].id);
+        candidates.max_by_key(|config| {
+            let histories = self.histories.for_resource(&self[op.node].name, name);
+            let mut entries = histories.flat_map(RscHistory::entries).map(|it| &self.histories[it]);
+            let entry = entries.find(|it| it.interval_ms == config.interval_ms && !it.is_pending());
+            entry.map_or(i32::MAX, |it| it.call_id)
+        })
+    }
+
     /// The operation's `on-fail`, and the role that the resource takes after the failure.
     pub(super) fn failure_handling(&mut self, op: &RecordedOp) -> (OnFail, Role) {
         let RecordedOp { rsc, node, interval_ms, .. } = *op;
         let def = Arc::clone(&self[rsc].def);
         let config = def.op(&op.task, interval_ms, true);
-        let successor = successor(&def, op).filter(|_| config.is_none() && self.verdict.is_planned);
+        let is_removed = config.is_none() && self.verdict.is_planned;
+        let successor = is_removed.then(|| self.successor(&def, op)).flatten();
         let interval_ms = successor.map_or(interval_ms, |it| it.interval_ms);
         let meta = self.op_meta(rsc, Some(node), &op.task, interval_ms, config.or(successor));
         let configured = crate::attributes::get_attr(&meta, "on-fail");
@@ -341,16 +363,4 @@ impl Cluster {
         }
         (on_fail, role)
     }
-}
-
-/// [SCHED-113] A configured monitor for the active role that a recorded one has checked.
-fn successor<'a>(def: &'a ResourceDefinition, op: &RecordedOp) -> Option<&'a OpConfig> {
-    let is_of_active_role = op.interval_ms > 0 && op.expected != ocf::NOT_RUNNING;
-    def.ops.iter().filter(|_| is_of_active_role).find(|config| {
-        let role = Role::parse(config.role.as_deref());
-        config.name.as_ref() == Some(&op.task)
-            && config.interval_ms > 0
-            && role != Role::Stopped
-            && (role == Role::Promoted) == (op.expected == ocf::PROMOTED)
-    })
 }

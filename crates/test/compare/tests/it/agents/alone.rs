@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use compare::agents::{SANDBOX_DIR, Side, set_up_sandbox};
+use compare::agents::{CaseRunner, SANDBOX_DIR, Side, set_up_sandbox};
 use nix::mount::{MsFlags, mount};
 use testkit::isolated;
 
@@ -58,4 +58,17 @@ fn the_snmp_sample_selects_fencing_events_by_action() {
 #[test]
 fn agents_run_without_the_resource_agents_package() {
     isolated(run_agents_without_resource_agents);
+}
+
+/// Upstream rounds both sizes down to gigabytes.
+#[test]
+fn sys_info_compares_sizes_below_its_unit() {
+    isolated(|| {
+        set_up_sandbox();
+        let calls = CaseRunner::new(Side::Ours).run_case(
+            "agent SysInfo\nanswer df 'Filesystem Size Used Avail Use% Mounted on\\n/dev/a 2G 1G 900M 50% /'\n\
+             parameters min_disk_free=0.5G\nrun start\nrun monitor\n",
+        );
+        assert!(calls.contains("[#health_disk] [-v] [green]"), "{calls}");
+    });
 }
