@@ -17,6 +17,8 @@ enum Precaution {
     SteadyConnection,
     /// A resource keeps running until the probes that might make its stop unnecessary are done.
     ProbeBeforeStop,
+    /// An owed notification waits for the probe of its instance.
+    ProbeBeforeNotification,
     /// A resource keeps running until the remote node that it moves to is connected.
     TargetBeforeStop,
     /// The dependents of a connection stop before it, although it has already failed.
@@ -95,6 +97,8 @@ impl GraphBuilder<'_> {
             || is_then_connection && first_action.task == Task::Notify
         {
             Some(Precaution::SteadyConnection)
+        } else if is_probe && matches!(then_action.task, Task::Notify | Task::Notified) {
+            Some(Precaution::ProbeBeforeNotification)
         } else if is_probe && is_stop && !verifies_claim() {
             Some(Precaution::ProbeBeforeStop)
         } else if is_first_connection

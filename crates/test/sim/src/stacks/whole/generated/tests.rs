@@ -2,6 +2,7 @@
 //! configuration than the one that the checkers expect.
 
 mod constraints;
+mod failures;
 
 use crate::TraceRetention;
 use pcmk_types::ocf::{NOT_RUNNING, UNKNOWN_ERROR};
@@ -447,6 +448,8 @@ const RARE_SITUATIONS: &[(u64, &str)] = &[
     (285_235, "[CLAIM-10] the post-stop of a fencing precedes that of a restart"),
     (307_319, "[SCHED-108] a node in maintenance shuts down with a failed resource"),
     (328_573, "[REM-29] a guest is lost during its probes"),
+    (344_950, "[SCHED-22] the second instance on a node is the promoted one"),
+    (348_384, "[SCHED-41] an owed notification waits for a probe behind a moving connection"),
     (287_561, "[CLAIM-18] a resource is deleted between a refresh and its probe"),
     (209_875, "[SCHED-56] a node is fenced while a cloned group starts"),
     (50_767_073_226, "the only other member runs no Pacemaker, so a fencing fails"),

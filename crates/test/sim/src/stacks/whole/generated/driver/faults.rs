@@ -53,7 +53,7 @@ impl Driver {
             }
             Action::Crash(which, code) => self.crash(&self.primitive(which)?, *code)?,
             Action::FalseAlarm(which) => {
-                _ = self.agents.false_alarms.insert(self.primitive(which)?)
+                self.agents.false_alarms.insert(self.primitive(which)?);
             }
             Action::ExpectNoStop => {
                 self.truth.expects_no_stop = check::is_stable(&self.truth);

@@ -1,0 +1,27 @@
+//! Cases with failures that stay in the history.
+
+use super::*;
+
+#[test]
+fn the_guarantees_hold_after_failures() {
+    for (seed, situation) in [
+        (1267, "[EXE-7] two slow monitors keep each other due"),
+        (2383, "[SCHED-112] the first resource of a one-way order becomes unmanaged"),
+        (3007, "[LRM-21] two degraded monitors are cancelled for maintenance"),
+        (3141, "[LRM-21] two monitors of an unmanaged instance fail"),
+        (4450, "[LRM-10] a service fails while its earlier failure is being cleared"),
+    ] {
+        let case = draw::failures_case(seed, draw::node_count(seed));
+        assert_eq!(verdict(&case, &case.config), None, "{situation}");
+    }
+}
+
+#[test]
+fn a_restart_during_routine_work_is_caught() {
+    let reload = Action::Edit(Edit::ChangeReloadable(Which::Id("a".into())));
+    let case = case(&[Action::ExpectNoStop, reload]);
+    // The checkers do not know this preference, which the edit removes.
+    let mut installed = case.config.clone();
+    installed.constraints.push(locate("a", 3, 200));
+    assert_caught(Checker::NeedlessStop, &case, &installed);
+}
