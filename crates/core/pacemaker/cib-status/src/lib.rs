@@ -19,5 +19,5 @@ pub use node::{
     NodeState, UNFENCED, UNFENCING_FAILED, cluster_nodes, histories, nodes, remote_address,
 };
 pub use record::{Record, Times};
-pub use recovery::{KNOWN_FAILURE, RECOVERED, Recovery, failure_mark};
+pub use recovery::{FAILING_CALL, KNOWN_FAILURE, RECOVERED, Recovery, failure_mark};
 pub use verdict::{Held, Hold, Selection, Verdict};

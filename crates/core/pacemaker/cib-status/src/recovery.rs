@@ -1,9 +1,11 @@
-//! [LRM-19] What a node has done about a resource's last failure.
+//! What a node records about its failures, in addition to upstream's history.
 
-/// On a resource's history: the [`Recovery::mark`] of its last failure.
+/// [LRM-19] On a resource's history: the [`Recovery::mark`] of its last failure.
 pub const RECOVERED: &str = "recovered";
 /// [LRM-10] On a `clear_failcount` action: the [`failure_mark`] of the failure that the DC knows.
 pub const KNOWN_FAILURE: &str = "known_failure";
+/// [LRM-21] On the entry of a monitor that is active and failing: its call ID.
+pub const FAILING_CALL: &str = "failing-call";
 
 /// How far the recovery from a failure has come. The scheduler decides what that means for the
 /// `on-fail` that is configured now.

@@ -102,7 +102,9 @@ impl HistoryEntry {
     /// Whether the operation has had no result. [LRM-21] A failing monitor has had one, although
     /// its entry does not show it.
     pub fn is_pending(&self) -> bool {
-        self.status == Some(ExecStatus::Pending) && !(self.interval_ms > 0 && self.call_id > 0)
+        let failing = || self.element.get().attr(cib_status::FAILING_CALL);
+        self.status == Some(ExecStatus::Pending)
+            && failing().is_none_or(|call| Some(call) != self.call_id_text())
     }
 
     /// [LRM-19] What the node has done about this entry, if it is the last failure.

@@ -56,7 +56,8 @@ impl EntryWriter<'_> {
         let mut active = Op { exec_ms: 0, queue_ms: 0, ..op.clone() };
         mark_pending(&mut active, op.recorded_change_s());
         active.call_id = op.call_id;
-        self.add(xml, parent, &active);
+        let entry = self.write(xml, parent, &active, &op.op_key(), &op.action, None);
+        xml.set_on(entry, cib_status::FAILING_CALL, &op.call_id.to_string());
     }
 
     /// Adds an action only as the last action, even if it has failed.
