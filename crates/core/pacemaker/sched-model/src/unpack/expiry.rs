@@ -6,7 +6,7 @@ use pcmk_types::{ExecStatus, Task, ocf};
 
 use super::history_entry::RecordedOp;
 use crate::cluster::{Cluster, ParamCheck};
-use crate::definition::{OpConfig, ResourceDefinition};
+use crate::definition::OpConfig;
 use crate::digest::DigestComparison;
 use crate::failcount::FailCountOptions;
 use crate::flags::{OrderingFlags, RscFlags};
@@ -314,25 +314,33 @@ impl Cluster {
         }
     }
 
-    /// [SCHED-113] The newest configured monitor for the active role that a recorded one has checked.
-    fn successor<'a>(&self, def: &'a ResourceDefinition, op: &RecordedOp) -> Option<&'a OpConfig> {
-        if op.interval_ms == 0 || op.expected == ocf::NOT_RUNNING {
+    /// [SCHED-113] The response to the failure of a monitor that is no longer configured, if a monitor
+    /// for the same role that has not run yet forbids a restart.
+    fn successor_on_fail(&mut self, op: &RecordedOp) -> Option<OnFail> {
+        let RecordedOp { rsc, node, .. } = *op;
+        if !self.verdict.is_planned || op.interval_ms == 0 || op.expected == ocf::NOT_RUNNING {
             return None;
         }
-        let candidates = def.ops.iter().filter(|config| {
+        let def = Arc::clone(&self[rsc].def);
+        let name = self[rsc].history_name.as_deref().unwrap_or(&self[rsc].id);
+        let has_run = |config: &OpConfig| {
+            let histories = self.histories.for_resource(&self[node].name, name);
+            let mut entries = histories.flat_map(RscHistory::entries).map(|it| &self.histories[it]);
+            entries.any(|it| it.interval_ms == config.interval_ms && !it.is_pending())
+        };
+        let successor = def.ops.iter().find(|config| {
             let role = Role::parse(config.role.as_deref());
-            config.name.as_ref() == Some(&op.task)
+            config.enabled
+                && config.name.as_ref() == Some(&op.task)
                 && config.interval_ms > 0
                 && role != Role::Stopped
                 && (role == Role::Promoted) == (op.expected == ocf::PROMOTED)
-        });
-        let name = self[op.rsc].history_name.as_deref().unwrap_or(&self[op.rsc].id);
-        candidates.max_by_key(|config| {
-            let histories = self.histories.for_resource(&self[op.node].name, name);
-            let mut entries = histories.flat_map(RscHistory::entries).map(|it| &self.histories[it]);
-            let entry = entries.find(|it| it.interval_ms == config.interval_ms && !it.is_pending());
-            entry.map_or(i32::MAX, |it| it.call_id)
-        })
+                && !has_run(config)
+        })?;
+        let meta = self.op_meta(rsc, Some(node), &op.task, successor.interval_ms, Some(successor));
+        let configured = crate::attributes::get_attr(&meta, "on-fail");
+        Some(self.parse_on_fail(rsc, &op.task, successor.interval_ms, configured))
+            .filter(|it| matches!(it, OnFail::Ignore | OnFail::Block))
     }
 
     /// The operation's `on-fail`, and the role that the resource takes after the failure.
@@ -340,12 +348,11 @@ impl Cluster {
         let RecordedOp { rsc, node, interval_ms, .. } = *op;
         let def = Arc::clone(&self[rsc].def);
         let config = def.op(&op.task, interval_ms, true);
-        let is_removed = config.is_none() && self.verdict.is_planned;
-        let successor = is_removed.then(|| self.successor(&def, op)).flatten();
-        let interval_ms = successor.map_or(interval_ms, |it| it.interval_ms);
-        let meta = self.op_meta(rsc, Some(node), &op.task, interval_ms, config.or(successor));
+        let inherited = config.is_none().then(|| self.successor_on_fail(op)).flatten();
+        let meta = self.op_meta(rsc, Some(node), &op.task, interval_ms, config);
         let configured = crate::attributes::get_attr(&meta, "on-fail");
-        let on_fail = self.parse_on_fail(rsc, &op.task, interval_ms, configured);
+        let on_fail =
+            inherited.unwrap_or_else(|| self.parse_on_fail(rsc, &op.task, interval_ms, configured));
         // [LRM-19] These responses prevent a restart, so they were configured after it.
         let is_late = matches!(on_fail, OnFail::Stop | OnFail::Standby | OnFail::Fence)
             && self.histories[op.entry].is_restarted();

@@ -103,12 +103,27 @@ impl NodeCriteria<'_> {
             }
             return;
         }
-        if self.cluster.actions_on(rsc, &Task::ClearFailcount, node).is_empty()
+        if !self.is_being_cleared(rsc, node)
             && let Some(banned) = threshold_reached(self.cluster, rsc, node)
         {
             self.cluster.set_cause(|cluster| causes::failures(cluster, rsc, node));
             self.cluster.add_score(banned, node, -INFINITY);
         }
+    }
+
+    /// [SCHED-114] The instances of an anonymous clone share their fail count, so the clearing for
+    /// any of them counts.
+    fn is_being_cleared(&self, rsc: RscIdx, node: NodeIdx) -> bool {
+        let cluster = &*self.cluster;
+        let clears = |rsc| !cluster.actions_on(rsc, &Task::ClearFailcount, node).is_empty();
+        let clone = cluster.uber_parent(rsc);
+        let mut peers = (cluster[clone].children.iter())
+            .filter_map(|it| cluster.find_in_instance(*it, &cluster[rsc].def.id));
+        clears(rsc)
+            || cluster.verdict.is_planned
+                && cluster.is_anonymous_clone(clone)
+                && cluster.recorded_failures(node, rsc).count > 0
+                && peers.any(clears)
     }
 
     /// A resource with `resource-discovery=exclusive` on some nodes is banned from all others.

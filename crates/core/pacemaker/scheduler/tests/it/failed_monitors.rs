@@ -50,6 +50,13 @@ fn the_failure_of_a_removed_monitor_has_the_policy_of_its_successor() {
     }
 }
 
+/// [SCHED-113]
+#[test]
+fn the_failure_of_a_removed_monitor_causes_no_lasting_response() {
+    let small = failed(&[], &monitor("20s", "stop"), "9:50").status(PLANNED);
+    assert!(!does(&small, "db_stop"), "{:?}", small.actions());
+}
+
 /// [SCHED-114]
 #[test]
 fn only_the_failures_that_are_not_ignored_reach_the_threshold() {
