@@ -23,8 +23,10 @@ impl Cluster {
             return;
         }
         let usable = |cluster: &Self, node: NodeIdx| {
+            // [SCHED-115] No fence device knows a bundle node.
+            let is_replica = cluster.verdict.is_planned && cluster.is_bundle_node(node);
             let node = &cluster[node];
-            node.online && !node.unclean && !node.shutdown
+            node.online && !node.unclean && !node.shutdown && !is_replica
         };
         if let Some(node) = node.filter(|node| usable(self, *node)) {
             if self.verdict.is_planned && rsc.is_some_and(|it| self.is_unfencing_current(it, node))

@@ -27,6 +27,8 @@ pub struct RemoteNode {
     pub node: Node,
     /// For a guest node, the resource whose start and stop switch its power.
     pub container: Option<String>,
+    /// For a container, the port of its host that leads to its `pacemaker-remoted`.
+    pub published_port: Option<u16>,
 }
 
 /// The cluster's addresses and its resource, which are the same for every node.

@@ -36,6 +36,7 @@ pub const STACKS: &[&dyn Subject] = &[
     &Generated::Switchovers,
     &Generated::Constraints,
     &Generated::Failures,
+    &Generated::Bundles,
 ];
 
 /// Looks up a stack in [`STACKS`].

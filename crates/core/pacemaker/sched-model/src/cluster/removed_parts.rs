@@ -57,6 +57,15 @@ impl Cluster {
         active.copied().filter(is_container).collect()
     }
 
+    /// The active containers of the replicas that an edit has removed from a bundle.
+    pub fn removed_containers(&self, bundle: RscIdx) -> Vec<RscIdx> {
+        let is_own = |rsc: &RscIdx| {
+            self.is_active_orphan(*rsc)
+                && split_container_id(&self[*rsc].id).is_some_and(|(id, _)| id == &*self[bundle].id)
+        };
+        self.top_level.iter().copied().filter(|_| self.verdict.is_planned).filter(is_own).collect()
+    }
+
     fn is_active_orphan(&self, rsc: RscIdx) -> bool {
         self[rsc].is(RscFlags::REMOVED) && !self[rsc].running_on.is_empty()
     }

@@ -190,6 +190,11 @@ impl Cluster {
             Cause::new("remote", text).with_resource_origin(cluster, rsc)
         });
         self.record_score_changes(remote);
+        // [SCHED-115] The container is started only after the unfencing of its host.
+        if self.verdict.is_planned {
+            self[inner].flags.remove(RscFlags::NEEDS_UNFENCING);
+            self[remote].flags.remove(RscFlags::NEEDS_UNFENCING);
+        }
         self[node].connection = Some(remote);
         self[remote].container = Some(container);
         set_attr(&mut self[node].attrs, "#kind", "container");

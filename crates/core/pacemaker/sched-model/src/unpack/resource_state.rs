@@ -102,7 +102,9 @@ impl Cluster {
             && self.is_anonymous_clone(parent)
         {
             rsc = match self[parent].parent {
-                Some(bundle) => self.replica_on(bundle, node),
+                Some(bundle) => {
+                    self.replica_on(bundle, node).or_else(|| self.add_removed_replica(parent, node))
+                }
                 None => self.find_anonymous(node, parent, clone_strip(name)),
             };
         }
@@ -132,6 +134,16 @@ impl Cluster {
             self.add_instance(clone).ok()?;
         }
         self.find(name)
+    }
+
+    /// [SCHED-81] Adds an instance to a bundle's clone for the primitive in a removed replica. A
+    /// separate orphan would stop without the clone's orders, notifications and timeouts.
+    fn add_removed_replica(&mut self, clone: RscIdx, node: NodeIdx) -> Option<RscIdx> {
+        let applies = self.verdict.is_planned
+            && self.options.stop_removed
+            && self[node].is_remote()
+            && self.former_bundle(&self[node].name) == self[clone].parent;
+        applies.then(|| self.add_instance(clone).ok())?
     }
 
     fn replica_on(&self, bundle: RscIdx, node: NodeIdx) -> Option<RscIdx> {

@@ -251,6 +251,11 @@ impl ActionScheduler<'_> {
                 }
                 continue;
             }
+            // [SCHED-116] A container has neither the service nor, as a rule, its agent.
+            let is_foreign = self.cluster.is_bundle_node(other) && !self.cluster.is_bundled(rsc);
+            if is_foreign && self.cluster.verdict.is_planned {
+                continue;
+            }
             let optional = !self.actions_with_key(rsc, &op.key, Some(other)).is_empty();
             let monitor =
                 self.cluster.rsc_action(rsc, &op.key, op.name.clone(), Some(other), optional);

@@ -371,8 +371,14 @@ impl ImplicitConstraints<'_> {
 /// Bundles.
 impl ImplicitConstraints<'_> {
     fn add_for_bundle(&mut self, rsc: RscIdx) {
+        let removed = self.cluster.removed_containers(rsc);
         for replica in replicas(self.cluster, rsc) {
             self.add_for_replica(rsc, &replica);
+            // [SCHED-81] A removed replica keeps the ports and the storage of its host until it stops.
+            for other in removed.iter().copied() {
+                let relation = ORDERED | BLOCKS | OrderingFlags::IF_ON_SAME_NODE;
+                self.order_tasks(other, Task::Stop, replica.container, Task::Start, relation);
+            }
         }
         let Some(inner) = self.cluster.bundled_resource(rsc) else { return };
         self.order_tasks(rsc, Task::Start, inner, Task::Start, GRAPHED_FIRST);

@@ -14,7 +14,7 @@ use super::flags::task_of_instance;
 use super::inputs_through;
 use super::migration::cancel_migration;
 use super::roles::{
-    loses_role, primitives_in_role, resource_and_role, role_ended_by, stays_active,
+    loses_role, primitives_in_role, resource_and_role, role_ended_by, service_of, stays_active,
     stays_without_role,
 };
 use crate::common::graph_filter::belongs_in_graph;
@@ -57,7 +57,9 @@ pub(super) fn interrupt_dependents(cluster: &mut Cluster, orderings: &Orderings)
             && cluster.verdict.is_planned
             && loses_role(cluster, prerequisite, needed, None);
         let has_minimum = has_minimum && needed == Role::Promoted || loses_minimum;
-        let may_restart = (has_minimum || !has_instances(cluster, dependent))
+        // [SCHED-117] Nor does it if only the primitive of a bundle restarts.
+        let is_in_containers = service_of(cluster, prerequisite) != prerequisite;
+        let may_restart = (has_minimum || is_in_containers || !has_instances(cluster, dependent))
             && is_fully_managed(cluster, dependent);
         for rsc in primitives_in_role(cluster, dependent, role) {
             let keeps_partner = interleaves

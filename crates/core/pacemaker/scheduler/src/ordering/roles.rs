@@ -63,7 +63,9 @@ pub(super) fn loses_role(
             .bundled_resource(rsc)
             .map(|inner| instances_of(cluster, inner))
             .unwrap_or_default(),
-        ResourceKind::Clone | ResourceKind::Bundle => instances_of(cluster, rsc),
+        ResourceKind::Clone | ResourceKind::Bundle => {
+            instances_of(cluster, service_of(cluster, rsc))
+        }
     };
     let counts = |member: &RscIdx| node.is_none_or(|on| cluster[*member].running_on.contains(&on));
     let mut holders = (instances.into_iter())
@@ -71,6 +73,13 @@ pub(super) fn loses_role(
         .filter(|members| members.iter().any(counts))
         .peekable();
     holders.peek().is_some() && holders.all(|members| members.iter().any(goes_down))
+}
+
+/// [SCHED-117] The resource whose instances provide a bundle's service: its clone if it has a primitive,
+/// and otherwise `rsc` itself.
+pub(super) fn service_of(cluster: &Cluster, rsc: RscIdx) -> RscIdx {
+    let is_bundle = cluster.verdict.is_planned && cluster[rsc].kind() == ResourceKind::Bundle;
+    is_bundle.then(|| cluster.bundled_resource(rsc)).flatten().unwrap_or(rsc)
 }
 
 /// Whether all members of a group, or any instance of another collective, currently have a role.

@@ -72,6 +72,11 @@ impl World {
         self.follow_container(host, rsc, true);
     }
 
+    /// Makes another host name resolve to a node.
+    pub fn set_alias(&mut self, node: Node, name: &str) {
+        self.node(node).alias = Some(name.to_owned());
+    }
+
     /// Whether packets from one node reach another.
     pub fn reaches(&self, from: Node, to: Node) -> bool {
         self.network.connects(self.machine_of(from), self.machine_of(to))

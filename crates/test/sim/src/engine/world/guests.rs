@@ -6,7 +6,7 @@ use super::World;
 
 impl World {
     /// The node whose hardware `node` runs on: the host of a running guest, or else itself.
-    pub(super) fn machine_of(&self, node: Node) -> Node {
+    pub fn machine_of(&self, node: Node) -> Node {
         self.nodes.get(&node).and_then(|state| state.host).unwrap_or(node)
     }
 

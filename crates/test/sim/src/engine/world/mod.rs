@@ -178,10 +178,10 @@ impl World {
         let addresses = numbers.clone().map(|node| (node, vec![address(node, Link(0))])).collect();
         let mut nodes: BTreeMap<Node, NodeState> =
             numbers.map(|node| (node, NodeState::new(&mut clocks, slots))).collect();
-        for RemoteNode { node, container } in stack.remote_nodes() {
+        for RemoteNode { node, container, published_port } in stack.remote_nodes() {
             let power = container.is_none();
-            nodes
-                .insert(node, NodeState { power, container, ..NodeState::new(&mut clocks, slots) });
+            let plain = NodeState::new(&mut clocks, slots);
+            nodes.insert(node, NodeState { power, container, published_port, ..plain });
         }
         let rng = RngStreams {
             network: seed.fork(2),

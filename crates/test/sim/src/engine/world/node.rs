@@ -16,8 +16,12 @@ use crate::engine::ideal::RingEvent;
 
 pub(super) struct NodeState {
     pub(super) power: bool,
+    /// A second host name.
+    pub(super) alias: Option<String>,
     /// For a guest node, the resource that runs it.
     pub(super) container: Option<String>,
+    /// See [`crate::RemoteNode::published_port`].
+    pub(super) published_port: Option<u16>,
     /// For a guest node that has power, the node that it runs on.
     pub(super) host: Option<sansio::observe::Node>,
     /// Increases at each power loss, so that events for an earlier boot can be ignored.
@@ -121,7 +125,9 @@ impl NodeState {
         let zones = [0, 3600, -18_000, 20_700];
         Self {
             power: true,
+            alias: None,
             container: None,
+            published_port: None,
             host: None,
             boot: 0,
             enabled: false,

@@ -67,11 +67,17 @@ impl World {
         security: Security,
         timeout: Duration,
     ) {
-        let Some(to) = self.nodes.keys().copied().find(|node| node.to_string() == host) else {
+        let mut nodes = self.nodes.iter();
+        let found =
+            nodes.find(|(id, it)| id.to_string() == host || it.alias.as_deref() == Some(host));
+        let Some(to) = found.map(|(id, _)| *id) else {
             let why = format!("{host}: unknown host");
             let input = Input::DialFailed { conn: client.conn, error: DialError::Unreachable, why };
             return self.schedule(0, WorldEvent::Input { pid: client.pid, input });
         };
+        let mut guests = self.guests_on(to).into_iter();
+        let container = guests.find(|it| self.nodes[it].published_port == Some(port));
+        let (to, port) = container.map_or((to, port), |it| (it, execd::remoted::DEFAULT_PORT));
         let stream = self.tcp.dial(client, to, port, security);
         self.send_segment(stream, CLIENT, Segment::ClientHello);
         let timeout = u64::try_from(timeout.as_nanos()).unwrap_or(u64::MAX / 2);

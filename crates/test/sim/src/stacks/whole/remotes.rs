@@ -54,7 +54,7 @@ impl Remotes {
 
     /// The nodes as the world creates them.
     pub(crate) fn for_world(&self) -> Vec<RemoteNode> {
-        let describe = |node| RemoteNode { node, container: container(node) };
+        let describe = |node| RemoteNode { node, container: container(node), published_port: None };
         self.nodes().into_iter().map(describe).collect()
     }
 

@@ -48,7 +48,7 @@ impl Stack for WithGuest {
     }
 
     fn remote_nodes(&self) -> Vec<RemoteNode> {
-        vec![RemoteNode { node: GUEST, container: Some("rsc".into()) }]
+        vec![RemoteNode { node: GUEST, container: Some("rsc".into()), published_port: None }]
     }
 
     fn boot(&self, slot: usize, boot: &BootContext<'_>) -> Box<dyn Machine> {

@@ -116,6 +116,8 @@ pub(super) enum Action {
     ExpectNoStop,
     /// The next such action returns this code, or hangs.
     FailNext(Which, Verb, Option<i32>),
+    /// The fault hits the container of the replica with the highest role.
+    Container(Which, ContainerFault),
     /// The agents on this node raise their promotion scores above all others.
     RaiseScores(Target),
     /// Ends every fault and starts every node.
@@ -136,6 +138,15 @@ pub(super) enum Action {
     AddNode(Node),
     RemoveNode(Node),
     RenameNode(Node),
+}
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(super) enum ContainerFault {
+    /// `pacemaker-remoted` exits, which ends the container.
+    Exit,
+    PauseMs(u64),
+    /// The next such action of the container returns this code, or hangs.
+    FailNext(Verb, Option<i32>),
 }
 
 /// A change of the configuration. `None` removes an option.
@@ -206,6 +217,7 @@ impl fmt::Display for Step {
 impl fmt::Display for Resource {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let kind = match (self.is_clone, self.members[0].id == self.id) {
+            _ if self.is_bundle() => "bundle",
             (true, _) => "clone",
             (false, true) => "primitive",
             (false, false) => "group",

@@ -9,6 +9,8 @@ use pcmk_types::options::cluster::ENABLE_STARTUP_PROBES;
 use pcmk_types::score::{INFINITY, parse_score};
 use sansio::observe::Node;
 
+use super::replica::Replica;
+
 pub(super) const MILLI: u64 = 1_000_000;
 pub(super) const SECOND: u64 = 1_000 * MILLI;
 /// The node attribute that colocations can compare.
@@ -75,7 +77,8 @@ pub(super) enum Fencing {
     SwitchAndWatchdog,
 }
 
-/// A primitive, or a group if it has several members. Either may be cloned.
+/// A primitive, or a group if it has several members. Either may be cloned. A bundle is a clone
+/// with the ID that [`Replica`] expects, and its `clone-max` is the number of replicas.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Resource {
     pub id: String,
@@ -219,6 +222,10 @@ impl Config {
         self.nodes.values().any(|node| node.kind != NodeKind::Cluster)
     }
 
+    pub(super) fn has_bundles(&self) -> bool {
+        self.resources.iter().any(Resource::is_bundle)
+    }
+
     pub(super) fn node_attribute(&self, node: Node, name: &str) -> Option<&str> {
         self.nodes.get(&node)?.attributes.get(name).map(String::as_str)
     }
@@ -345,9 +352,17 @@ impl<'a> Member<'a> {
         match role {
             Role::Promoted if !self.is_clone_with("promotable") => 0,
             Role::Promoted => number("promoted-max").unwrap_or(1),
-            _ if self.resource.is_clone => number("clone-max").unwrap_or(self.config.nodes.len()),
+            _ if self.resource.is_clone => number("clone-max").unwrap_or_else(|| self.node_count()),
             _ => 1,
         }
+    }
+
+    /// The default `clone-max`. As with upstream, it includes the replicas of the bundles that are
+    /// configured before the clone.
+    fn node_count(self) -> usize {
+        let earlier = self.config.members().take_while(|it| it.id() != self.id());
+        let bundles = earlier.filter(|it| it.resource.is_bundle() && !self.resource.is_bundle());
+        self.config.nodes.len() + bundles.map(|it| it.limit(Role::Started)).sum::<usize>()
     }
 
     pub(super) fn op_option(self, op: &'a Op, name: &str) -> Option<&'a str> {
@@ -458,6 +473,10 @@ impl Resource {
 
     pub(super) fn is_promotable(&self) -> bool {
         self.meta.contains_key("promotable")
+    }
+
+    pub(super) fn is_bundle(&self) -> bool {
+        Replica::of_resource(self).next().is_some()
     }
 
     pub(super) fn is_container(&self) -> bool {

@@ -16,6 +16,7 @@ mod forecasts;
 mod incidents;
 mod moves;
 mod mutants;
+mod replica;
 mod service;
 mod shrink;
 mod stack;
@@ -58,6 +59,8 @@ pub enum Generated {
     Constraints,
     /// A seed draws failures that are not cleaned up, and routine work after them.
     Failures,
+    /// A seed draws bundles, and faults of their containers.
+    Bundles,
 }
 
 impl Generated {
@@ -71,6 +74,7 @@ impl Generated {
             Self::Switchovers => moves::switchover(plan.seed),
             Self::Constraints => draw::constraints_case(plan.seed, plan.nodes),
             Self::Failures => draw::failures_case(plan.seed, plan.nodes),
+            Self::Bundles => draw::bundles_case(plan.seed, plan.nodes),
         }
     }
 }
@@ -116,6 +120,7 @@ impl Subject for Generated {
             Self::Switchovers => "switchovers",
             Self::Constraints => "constraints",
             Self::Failures => "failures",
+            Self::Bundles => "bundles",
         }
     }
 
@@ -129,6 +134,7 @@ impl Subject for Generated {
             Self::Switchovers => &Self::Switchovers,
             Self::Constraints => &Self::Constraints,
             Self::Failures => &Self::Failures,
+            Self::Bundles => &Self::Bundles,
         };
         let nodes = nodes.unwrap_or_else(|| draw::node_count(seed));
         Plan {
@@ -153,6 +159,7 @@ impl Subject for Generated {
             Self::Switchovers => |plan, keep| run(&Self::Switchovers.case(plan), keep),
             Self::Constraints => |plan, keep| run(&Self::Constraints.case(plan), keep),
             Self::Failures => |plan, keep| run(&Self::Failures.case(plan), keep),
+            Self::Bundles => |plan, keep| run(&Self::Bundles.case(plan), keep),
         })
     }
 
@@ -199,6 +206,9 @@ impl Subject for Generated {
             Self::Migrations => &["checked: fencing result", "agent: migrated"],
             Self::Failures => {
                 &["fault: service died", "fault: false alarm", "checked: routine work"]
+            }
+            Self::Bundles => {
+                &["checked: fencing result", "fault: container", "checked: routine work"]
             }
             Self::Switchovers => &["checked: fencing result", "checked: settled cluster"],
             _ => &["checked: fencing result", "checked: settled cluster", "fault: service died"],

@@ -8,19 +8,22 @@ use sansio::edge::Spawn;
 use sansio::observe::Node;
 
 use super::config::{Role, Verb};
+use super::replica::Replica;
 
 /// An agent finds its service by its parameters, not by the resource's ID.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct InstanceId {
     pub node: Node,
     pub service: String,
-    /// The instance number in a globally unique clone.
+    /// The instance number in a globally unique clone, or the number of a container's replica.
     pub number: Option<u32>,
 }
 
 #[derive(Clone, Debug)]
 pub(super) struct Instance {
     pub rsc: String,
+    /// The replica in whose container the service runs.
+    pub replica: Option<Replica>,
     /// The role that the service has fully reached and has not begun to leave.
     pub role: Role,
     /// The highest role whose effects may be present, such as a mounted file system.
@@ -55,6 +58,10 @@ pub(super) enum Health {
 pub(super) struct Call {
     pub rsc: String,
     pub id: InstanceId,
+    /// The replica in whose container the agent runs.
+    pub replica: Option<Replica>,
+    /// Whether `container-attribute-target` makes the agent set attributes of its host.
+    pub targets_host: bool,
     pub verb: Verb,
     pub began_at: u64,
     pub interval_ms: u64,
@@ -72,6 +79,7 @@ impl Instance {
     pub(super) fn starting(call: &Call, now: u64) -> Self {
         Self {
             rsc: call.rsc.clone(),
+            replica: call.replica,
             role: Role::Stopped,
             held: Role::Started,
             health: Health::Good,
@@ -131,8 +139,14 @@ impl Call {
         }
     }
 
-    /// Returns `None` unless the process is an action of a resource agent.
-    pub(super) fn read(node: Node, spawn: &Spawn, began_at: u64) -> Option<Self> {
+    /// The node for which the agent sets attributes.
+    pub(super) fn attribute_target(&self) -> Node {
+        self.replica.filter(|_| !self.targets_host).map_or(self.id.node, Replica::node)
+    }
+
+    /// Returns `None` unless the process is an action of a resource agent. It runs on `node`, whose
+    /// hardware is that of `machine`.
+    pub(super) fn read(node: Node, machine: Node, spawn: &Spawn, began_at: u64) -> Option<Self> {
         let variable = |prefix: &str, name: &str| {
             let found = spawn.env.iter().find(|(key, _)| key.strip_prefix(prefix) == Some(name));
             found.map(|(_, value)| value.as_str())
@@ -141,9 +155,20 @@ impl Call {
         let history_id = variable("OCF_", "RESOURCE_INSTANCE")?;
         let (rsc, number) = history_id.split_once(':').unwrap_or((history_id, ""));
         let service = variable("OCF_RESKEY_", "service").unwrap_or_default().to_owned();
+        let replica = Replica::of_node(node);
+        let node = if replica.is_some() { machine } else { node };
+        let id = match Replica::of_container(rsc) {
+            Some(it) => {
+                let service = format!("container of {}", it.primitive());
+                InstanceId { node, service, number: Some(it.number) }
+            }
+            None => InstanceId { node, service, number: number.parse().ok() },
+        };
         Some(Self {
             rsc: rsc.to_owned(),
-            id: InstanceId { node, service, number: number.parse().ok() },
+            id,
+            replica,
+            targets_host: meta("container_attribute_target") == Some("host"),
             verb: Verb::parse(spawn.args.last()?)?,
             began_at,
             interval_ms: meta("interval").and_then(|it| it.parse().ok()).unwrap_or(0),
@@ -167,7 +192,10 @@ impl fmt::Display for Call {
             (verb, _) => f.write_str(verb.name())?,
         }
         write!(f, " of {} on {}", self.history_id, self.id.node)?;
-        if self.id.service != self.rsc {
+        if let Some(replica) = self.replica {
+            write!(f, " in {}", replica.name())?;
+        }
+        if self.id.service != self.rsc && Replica::of_container(&self.rsc).is_none() {
             write!(f, " (service={})", self.id.service)?;
         }
         Ok(())

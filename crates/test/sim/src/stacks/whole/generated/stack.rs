@@ -14,6 +14,7 @@ use sansio::observe::Node;
 use super::case::{Case, Site, Trait};
 use super::client::Client;
 use super::config::{Config, NodeKind, SECOND};
+use super::replica::Replica;
 use super::tap::{Process, Tap, Tapped};
 use super::xml;
 use crate::stacks::corosync::shape::Shape as CorosyncShape;
@@ -140,9 +141,14 @@ impl Stack for GeneratedStack {
                 NodeKind::Remote { .. } => None,
                 NodeKind::Guest { container } => Some(container.clone()),
             };
-            Some(RemoteNode { node: *id, container })
+            Some(RemoteNode { node: *id, container, published_port: None })
         });
-        remotes.collect()
+        let replicas = Replica::all(&self.config).map(|it| RemoteNode {
+            node: it.node(),
+            container: Some(it.container()),
+            published_port: Some(it.port()),
+        });
+        remotes.chain(replicas).collect()
     }
 
     fn runs(&self, node: Node, slot: usize) -> bool {

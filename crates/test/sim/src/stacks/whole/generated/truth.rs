@@ -7,6 +7,7 @@ use sansio::observe::Node;
 
 use super::case::Software;
 use super::config::{Config, Member, Role, Verb};
+use super::replica::{Replica, primitive_of};
 use super::service::{Instance, InstanceId};
 
 #[derive(Default)]
@@ -165,7 +166,19 @@ impl Truth {
             .any(|(id, node)| crate::stacks::whole::remotes::is_remote(*id) && node.is_suspect)
     }
 
-    pub(super) fn record_failure(&mut self, failure: Failure) {
+    /// The node whose history has the actions of a primitive on `node`. For a bundle, that is the
+    /// replica whose container runs there.
+    pub(super) fn history_node(&self, member: Member<'_>, node: Node) -> Option<Node> {
+        if !member.resource.is_bundle() {
+            return Some(node);
+        }
+        let runs_here = |it: &Replica| self.serving(&it.container(), Role::Started).contains(&node);
+        Replica::of_resource(member.resource).find(runs_here).map(Replica::node)
+    }
+
+    /// The failure of a container counts as one of the primitive in it.
+    pub(super) fn record_failure(&mut self, mut failure: Failure) {
+        failure.rsc = primitive_of(&failure.rsc);
         self.episode.affected.insert(failure.rsc.clone());
         self.expects_no_stop = false;
         self.failures.push(failure);
@@ -177,14 +190,14 @@ impl Truth {
         let is_concerned =
             |id: &InstanceId| id.node == node || crate::stacks::whole::remotes::is_remote(id.node);
         let here = self.instances.iter().filter(|(id, _)| is_concerned(id));
-        self.episode.affected.extend(here.map(|(_, it)| it.rsc.clone()));
+        self.episode.affected.extend(here.map(|(_, it)| primitive_of(&it.rsc)));
     }
 
     /// Records a fault of a node. Remote nodes share it, because it may be their host.
     pub(super) fn disturb(&mut self, node: Node) {
         self.change_node(node);
         let here = self.instances.iter().filter(|(id, _)| id.node == node);
-        self.left_behind.extend(here.map(|(_, it)| it.rsc.clone()));
+        self.left_behind.extend(here.map(|(_, it)| primitive_of(&it.rsc)));
         for (id, state) in &mut self.nodes {
             let may_be_hosted = crate::stacks::whole::remotes::is_remote(*id)
                 && !crate::stacks::whole::remotes::is_remote(node);

@@ -9,6 +9,7 @@ use super::config::{
     Colocation, Config, Constraint, Fencing, Location, NodeConfig, NodeKind, Notation, Options,
     Primitive, Resource, Role, SITE, SetKind, options,
 };
+use super::replica::Replica;
 use crate::stacks::whole::shape::TICKET;
 
 /// The cluster property from which the checkers read the version of a CIB's configuration.
@@ -28,7 +29,10 @@ pub(super) fn configuration(config: &Config, version: usize, kept: &str) -> Stri
     let has_templates = config.notations.contains(&Notation::Templates);
     let members = config.members().filter(|_| has_templates);
     let mut resources: String = members.map(|it| template(it.primitive)).collect();
-    resources.extend(config.resources.iter().map(|it| resource(it, has_templates)));
+    resources.extend(config.resources.iter().map(|it| match Replica::of_resource(it).next() {
+        Some(replica) => bundle(it, config.nodes.len(), replica.port()),
+        None => resource(it, has_templates),
+    }));
     let numbered = config.constraints.iter().enumerate();
     let mut constraints: String =
         numbered.map(|(number, it)| constraint(config, &format!("c{number}"), it)).collect();
@@ -79,13 +83,13 @@ fn acls(config: &Config) -> String {
         return String::new();
     }
     let remotes = config.nodes.values().filter(|node| node.kind != NodeKind::Cluster);
-    let user = |node: &NodeConfig| {
-        format!("<acl_target id='{}'><role id='remote-role'/></acl_target>", node.name)
-    };
+    let names =
+        remotes.map(|node| node.name.clone()).chain(Replica::all(config).map(Replica::name));
+    let user = |name| format!("<acl_target id='{name}'><role id='remote-role'/></acl_target>");
     format!(
         "<acls><acl_role id='remote-role'><acl_permission id='remote-status' kind='write' \
          xpath='/cib/status'/></acl_role>{}</acls>",
-        remotes.map(user).collect::<String>()
+        names.map(user).collect::<String>()
     )
 }
 
@@ -135,6 +139,21 @@ fn resource(resource: &Resource, has_templates: bool) -> String {
         (true, 1) => format!("<clone id='{id}'>{meta}{members}</clone>"),
         (true, _) => format!("<clone id='{id}'>{meta}<group id='{id}-g'>{members}</group></clone>"),
     }
+}
+
+fn bundle(bundle: &Resource, nodes: usize, port: u16) -> String {
+    let (id, mut meta, mut inner) = (&bundle.id, bundle.meta.clone(), bundle.members[0].clone());
+    let replicas = meta.remove("clone-max").unwrap_or_else(|| nodes.to_string());
+    let promoted = u8::from(meta.remove("promotable").is_some());
+    inner.meta.extend(
+        ["notify", "container-attribute-target"].iter().filter_map(|it| meta.remove_entry(it)),
+    );
+    format!(
+        "<bundle id='{id}'>{}<podman image='i' replicas='{replicas}' promoted-max='{promoted}'/>\
+         <network control-port='{port}'/>{}</bundle>",
+        set("meta_attributes", id, &meta),
+        primitive(&inner, false),
+    )
 }
 
 fn template(primitive: &Primitive) -> String {

@@ -3,10 +3,11 @@
 use pcmk_types::options::cluster::STONITH_ENABLED;
 use sansio::observe::Node;
 
-use super::{Checker, Violation, causes};
+use super::{Checker, Violation, causes, containers};
 use crate::stacks::whole::generated::config::{
     Fencing, Member, NodeConfig, NodeKind, Order, Role, Verb,
 };
+use crate::stacks::whole::generated::replica::Replica;
 use crate::stacks::whole::generated::service::{Call, Instance};
 use crate::stacks::whole::generated::truth::Truth;
 
@@ -17,6 +18,9 @@ pub(in crate::stacks::whole::generated) fn before_action(
     truth: &Truth,
     call: &Call,
 ) -> Vec<Violation> {
+    if let Some(replica) = Replica::of_container(&call.rsc) {
+        return containers::before_action(truth, replica, call);
+    }
     let checks: &[(Checker, Check)] = match call.verb {
         Verb::Start => &[(Checker::InstanceCount, count), (Checker::Unfencing, unfencing)],
         Verb::Promote => &[(Checker::PromotionCount, count)],

@@ -9,6 +9,7 @@ use sansio::observe::Node;
 
 use super::{Checker, Partition, Violation, placement};
 use crate::stacks::whole::generated::config::{Member, Role, Verb};
+use crate::stacks::whole::generated::replica::Replica;
 use crate::stacks::whole::remotes::is_remote;
 
 pub(super) fn check(partition: &Partition<'_>, member: Member<'_>) -> Option<Violation> {
@@ -80,7 +81,9 @@ fn has_failed_out(partition: &Partition<'_>, member: Member<'_>, node: Node) -> 
     let truth = partition.truth;
     let has_threshold =
         member.score("migration-threshold").is_some_and(|it| (1..1000).contains(&it));
-    let mut failures = truth.failures_of(member.id()).filter(|it| it.node == node);
+    // A replica takes its fail counts to any host.
+    let is_bundle = member.resource.is_bundle();
+    let mut failures = truth.failures_of(member.id()).filter(|it| it.node == node || is_bundle);
     let is_soft =
         |code| matches!(code, ocf::UNKNOWN_ERROR | ocf::NOT_RUNNING | ocf::FAILED_PROMOTED);
     let is_recorded =
@@ -89,6 +92,18 @@ fn has_failed_out(partition: &Partition<'_>, member: Member<'_>, node: Node) -> 
         has_threshold || !is_soft(it.code) || !matches!(it.verb, Verb::Monitor | Verb::Notify)
     }) || truth.nodes[&node].may_have_lost_results && is_recorded()
         || member.resource.is_container() && partition.status.failed(node).next().is_some()
+        || has_failed_part(partition, member)
+}
+
+/// Whether the CIB shows a failure that can keep a replica down: of its primitive or its container.
+fn has_failed_part(partition: &Partition<'_>, member: Member<'_>) -> bool {
+    let status = partition.status;
+    Replica::of_resource(member.resource).any(|replica| {
+        let mut on_hosts = member.config.cluster_nodes().flat_map(|host| status.failed(host));
+        partition.truth.nodes.values().any(|node| node.may_have_lost_results)
+            && (status.failed(replica.node()).next().is_some()
+                || on_hosts.any(|id| id == replica.container()))
+    })
 }
 
 fn has_prerequisites(

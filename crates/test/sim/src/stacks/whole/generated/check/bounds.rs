@@ -21,6 +21,8 @@ pub(in crate::stacks::whole::generated) const MONITOR_MS: u64 = 6_000;
 pub(in crate::stacks::whole::generated) const EMPTY_TRANSITIONS: u64 = 60;
 /// So many interruptions of one working instance after a single step are a loop.
 pub(in crate::stacks::whole::generated) const INTERRUPTIONS: u32 = 12;
+/// The interval of a container's monitor, or the interval and timeout of its connection's.
+const BUNDLE_MONITORS_NS: u64 = 60 * SECOND;
 const DEFAULT_TIMEOUT_NS: u64 = 20 * SECOND;
 
 fn longest(truth: &Truth, time: impl Fn(&Config) -> u64) -> u64 {
@@ -60,6 +62,7 @@ pub(in crate::stacks::whole::generated) fn reaction_ns(
         bound += ops.map(|op| op.interval_s * SECOND).max().unwrap_or(0);
         bound += 4 * (op_time_ns(config, "start-delay") + config.time_ns(&TRANSITION_DELAY));
         bound += serial_delays_ns(config);
+        bound += if config.has_bundles() { BUNDLE_MONITORS_NS } else { 0 };
         if truth.episode.has_daemon_fault {
             // The DC may have to wait for a result that was lost.
             bound += action_ns(config) + config.time_ns(&CLUSTER_DELAY);

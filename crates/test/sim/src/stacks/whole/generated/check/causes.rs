@@ -5,6 +5,7 @@ use sansio::observe::Node;
 
 use super::{Checker, Violation, bounds};
 use crate::stacks::whole::generated::config::{Constraint, Member, Role, SECOND, Verb};
+use crate::stacks::whole::generated::replica::primitive_of;
 use crate::stacks::whole::generated::service::Call;
 use crate::stacks::whole::generated::truth::Truth;
 use crate::stacks::whole::generated::xml::CONNECTION_TIMES_S;
@@ -141,7 +142,7 @@ pub(in crate::stacks::whole::generated) fn controller_exit(
         .filter(|(id, it)| is_clean && id.node == node && it.serves(Role::Started));
     left.map(|(_, it)| {
         let text = format!("Pacemaker has exited on {node}, but {} still runs", it.rsc);
-        Violation::of(Checker::Shutdown, &it.rsc, text)
+        Violation::of(Checker::Shutdown, &primitive_of(&it.rsc), text)
     })
     .collect()
 }

@@ -5,6 +5,7 @@ mod actions;
 mod availability;
 pub(super) mod bounds;
 mod causes;
+mod containers;
 mod exemptions;
 mod membership;
 mod placement;
@@ -112,6 +113,9 @@ pub(super) fn at_rest(truth: &Truth, world: &World, quiet_since: u64) -> Vec<Vio
             }
         }
         found.extend(placement::orphans(partition));
+        if truth.nodes[&partition.dc].controller_state == "S_IDLE" {
+            found.extend(containers::at_rest(partition));
+        }
     }
     found.retain(|violation| !is_exempt(truth, violation));
     if found.is_empty() {

@@ -6,6 +6,7 @@ use sansio::observe::Node;
 
 use super::{Checker, Partition, Violation};
 use crate::stacks::whole::generated::config::{Colocation, Member, Role, SITE, Verb};
+use crate::stacks::whole::generated::replica::Replica;
 
 pub(super) fn check(partition: &Partition<'_>, member: Member<'_>) -> Vec<Violation> {
     let id = member.id();
@@ -122,6 +123,7 @@ pub(super) fn orphans(partition: &Partition<'_>) -> Vec<Violation> {
         let member = partition.config.member(&it.rsc);
         partition.online.contains(&id.node)
             && it.serves(Role::Started)
+            && Replica::of_container(&it.rsc).is_none()
             && member.is_none_or(|member| member.primitive.service != id.service)
     });
     orphans

@@ -22,7 +22,8 @@ pub(super) fn check(
             found.extend(violation.map(|it| Violation { node: Some(node), ..it }));
         };
         report(Checker::Status, wrong_role(partition, member, node, &here));
-        let pending = partition.status.pending_action(node, id);
+        let recorded_on = truth.history_node(member, node);
+        let pending = recorded_on.and_then(|it| partition.status.pending_action(it, id));
         report(Checker::Status, pending.map(|it| format!("is shown with a pending {it}")));
         for instance in here.iter().filter(|it| it.serves(Role::Started)) {
             let has_run = |s: u64| {
@@ -47,7 +48,7 @@ fn wrong_role(
     node: Node,
     here: &[&Instance],
 ) -> Option<String> {
-    let shown = partition.status.role(node, member.id())?;
+    let shown = partition.status.role(partition.truth.history_node(member, node)?, member.id())?;
     let working = here.iter().filter(|it| it.serves(Role::Started)).map(|it| it.role).max();
     let real = working.unwrap_or(Role::Stopped);
     // The entry of `migrate_to` on the source represents an arriving instance.

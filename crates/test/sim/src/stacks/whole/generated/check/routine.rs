@@ -28,6 +28,10 @@ pub(in crate::stacks::whole::generated) fn is_routine(truth: &Truth, action: &Ac
         Action::Edit(Edit::Meta(Which::Id(id), name, _)) => {
             ["is-managed", "maintenance"].contains(name) && !may_move_primary(truth.config(), id)
         }
+        Action::Run(..) | Action::StopCluster | Action::Repair => {
+            truth.episode.configs.iter().all(|it| it.is_on(&MAINTENANCE_MODE))
+                && truth.nodes.values().all(|node| !node.is_suspect)
+        }
         // These clear failures.
         Action::Cleanup | Action::Edit(Edit::ChangeInterval(_) | Edit::ChangeReloadable(_)) => {
             !has_lasting_failure(truth)

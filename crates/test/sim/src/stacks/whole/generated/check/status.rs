@@ -7,6 +7,7 @@ use sansio::observe::Node;
 
 use crate::World;
 use crate::stacks::whole::generated::config::{Role, Verb};
+use crate::stacks::whole::generated::replica::remote_name;
 use crate::stacks::whole::generated::xml::VERSION_PROPERTY;
 use crate::stacks::whole::remotes::is_remote;
 
@@ -74,7 +75,7 @@ impl<'a> Status<'a> {
     }
 
     fn node_state(self, node: Node) -> Option<NodeRef<'a>> {
-        let id = if is_remote(node) { node.to_string() } else { node.0.to_string() };
+        let id = if is_remote(node) { remote_name(node) } else { node.0.to_string() };
         self.0.child("status")?.child_with_id("node_state", &id)
     }
 
@@ -89,7 +90,7 @@ impl<'a> Status<'a> {
     /// The tools show a remote node as offline while its connection is stopped on every node.
     fn may_have_host(self, remote: Node) -> bool {
         let ids = elements(Some(self.0), &["status"]).filter_map(|it| it.xml_id()?.parse().ok());
-        ids.map(Node).any(|host| self.role(host, &remote.to_string()) != Some(Role::Stopped))
+        ids.map(Node).any(|host| self.role(host, &remote_name(remote)) != Some(Role::Stopped))
     }
 
     fn attributes(self, node: Node) -> impl Iterator<Item = (&'a str, &'a str)> {

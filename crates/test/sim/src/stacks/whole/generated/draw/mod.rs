@@ -3,6 +3,7 @@
 //! A seed first selects a few features, options and kinds of step, and then uses those often.
 //! Two rare things meet far more often this way than if every choice were independent.
 
+mod bundles;
 mod constraints;
 mod failures;
 mod resources;
@@ -58,6 +59,20 @@ pub(super) fn failures_case(seed: u64, nodes: u32) -> Case {
     let mut generator = Generator::with_failure_policies(seed, nodes);
     let steps = generator.work_after_failures();
     Case { seed, config: generator.config, site: generator.site, steps }
+}
+
+/// A cluster with bundles. A fifth of the seeds have forecasts, and a tenth restart Pacemaker in
+/// maintenance mode.
+pub(super) fn bundles_case(seed: u64, nodes: u32) -> Case {
+    let mut generator = Generator::with_bundles(seed, nodes);
+    match seed % 10 {
+        0 | 5 => generator.with_forecasts(seed),
+        1 => {
+            let steps = generator.restart_in_maintenance();
+            Case { seed, config: generator.config, site: generator.site, steps }
+        }
+        _ => generator.with_steps(seed),
+    }
 }
 
 /// The number of cluster nodes. Most clusters are small, because those run and shrink quickly.

@@ -123,6 +123,9 @@ impl Generator {
         if self.config.has_remotes() {
             kinds.push(|it| vec![it.lose_node()]);
         }
+        if self.config.has_bundles() {
+            kinds.push(Self::bundle_step);
+        }
         let has_failure_policy = self.config.members().any(|it| {
             it.meta("failure-timeout")
                 .or(it.meta("migration-threshold"))

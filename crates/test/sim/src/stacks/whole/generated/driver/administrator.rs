@@ -12,6 +12,7 @@ use crate::stacks::whole::generated::check::Status;
 use crate::stacks::whole::generated::client;
 use crate::stacks::whole::generated::config::{Member, Role, Verb};
 use crate::stacks::whole::generated::incidents::Fact;
+use crate::stacks::whole::generated::replica::{Replica, primitive_of};
 use crate::stacks::whole::generated::truth::{Failure, Truth};
 use crate::stacks::whole::remotes::is_remote;
 use crate::stacks::whole::shape::TICKET;
@@ -61,6 +62,10 @@ impl Driver {
 
     /// `crm_resource --refresh --resource RSC --node NODE`.
     pub(super) fn refresh(&mut self, rsc: &str, node: Node) -> Option<()> {
+        let replicas = self.replicas_on(node);
+        if let Some(replica) = replicas.into_iter().find(|it| it.primitive() == rsc) {
+            return self.refresh_replica(replica, node);
+        }
         let status = Status::on(&self.world, self.console()?)?;
         let mut ids: Vec<String> =
             status.histories(node, rsc).filter_map(|it| Some(it.xml_id()?.to_owned())).collect();
@@ -68,6 +73,13 @@ impl Driver {
             ids.push(rsc.to_owned());
         }
         ids.iter().try_for_each(|id| self.delete_history(id, node))
+    }
+
+    /// The refresh of a bundle covers all parts of a replica.
+    fn refresh_replica(&mut self, replica: Replica, host: Node) -> Option<()> {
+        self.delete_history(&replica.container(), host)?;
+        self.delete_history(&replica.name(), host)?;
+        self.delete_history(&replica.primitive(), replica.node())
     }
 
     fn delete_history(&mut self, id: &str, node: Node) -> Option<()> {
@@ -104,7 +116,10 @@ impl Driver {
     ) -> Option<()> {
         let (console, config) = (self.console()?, self.truth.config().clone());
         let router = if is_remote(node) { self.host_of(node)? } else { node };
-        let (name, router) = (&config.nodes.get(&node)?.name, &config.nodes.get(&router)?.name);
+        let replica = Replica::of_node(node);
+        let name =
+            replica.map(Replica::name).or_else(|| Some(config.nodes.get(&node)?.name.clone()));
+        let (name, router) = (&name?, &config.nodes.get(&router)?.name);
         self.narrate(
             node,
             format_args!("the administrator refreshes {} on {name}", rsc.unwrap_or("everything")),
@@ -128,7 +143,9 @@ impl Driver {
             if rsc.is_none_or(|rsc| rsc.split(':').next() == Some(member.id())) {
                 self.truth.refreshed.insert(member.id().to_owned());
                 let all = self.truth.instances.iter_mut();
-                let here = all.filter(|(id, it)| id.node == node && it.rsc == member.id());
+                let here = all.filter(|(id, it)| {
+                    it.replica.map_or(id.node, Replica::node) == node && it.rsc == member.id()
+                });
                 here.for_each(|(_, it)| it.is_refreshed = true);
             }
         }
@@ -145,7 +162,7 @@ impl Driver {
             .flat_map(|node| status.failed(*node).map(|id| (id.to_owned(), *node)))
             .collect();
         let has_settled = self.truth.episode.began_at == self.truth.now;
-        let reaches_all = nodes.iter().all(|node| status.is_online(*node));
+        let reaches_all = self.truth.nodes.keys().all(|node| status.is_online(*node));
         self.call_attrd(console, attrd::Request::ClearFailures(FailureFilter::default()));
         // A cleanup after new parameters gives up the claim on a service that has failed to stop
         // (CLAIM-5), so the administrator removes its remains first.
@@ -161,7 +178,7 @@ impl Driver {
         });
         for (id, node) in failed {
             self.truth.episode.has_node_change = true;
-            self.truth.episode.affected.extend(id.split(':').next().map(str::to_owned));
+            self.truth.episode.affected.extend(id.split(':').next().map(primitive_of));
             self.delete_history(&id, node);
         }
         if has_settled && reaches_all {

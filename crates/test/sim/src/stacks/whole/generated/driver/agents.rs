@@ -11,6 +11,7 @@ use super::{Driver, Timer, Work};
 use crate::stacks::whole::generated::case::Trait;
 use crate::stacks::whole::generated::check::{self, Status, bounds};
 use crate::stacks::whole::generated::config::{MILLI, Role, Verb};
+use crate::stacks::whole::generated::replica::Replica;
 use crate::stacks::whole::generated::service::{
     Call, Health, Instance, InstanceId, means_inactive,
 };
@@ -76,6 +77,10 @@ impl Driver {
         let is_refreshed = |it: &Self| Some(it.truth.instances.get(&call.id)?.is_refreshed);
         let was_refreshed = is_refreshed(self);
         self.begin_effect(&call);
+        // A real agent exits only after its update has passed the proxy and has been acknowledged.
+        if call.replica.is_some() && call.verb == Verb::Monitor {
+            self.update_score(&call);
+        }
         let ends_refresh = was_refreshed == Some(true) && is_refreshed(self) == Some(false);
         let fault = self.agents.armed.remove(&(call.rsc.clone(), call.verb));
         let run =
@@ -142,7 +147,7 @@ impl Driver {
             (instance.pending, instance.is_arriving) = (Some(call.verb), false);
             if self.site.has(Trait::AgentsSetAttributes) {
                 let name = format!("{}-state", call.rsc);
-                self.set_attribute(call.id.node, &name, Some(call.verb.name()));
+                self.set_attribute(call.attribute_target(), &name, Some(call.verb.name()));
             }
         }
     }
@@ -307,7 +312,7 @@ impl Driver {
             _ => "5",
         });
         let score = if self.site.has(Trait::Forecast) { Some("5") } else { score };
-        let name = format!("master-{}", call.history_id);
+        let (node, name) = (call.attribute_target(), format!("master-{}", call.history_id));
         let status = Status::on(&self.world, node).or_else(|| Status::on(&self.world, self.dc()?));
         if status.is_none_or(|status| status.attribute(node, &name) != score) {
             self.truth.episode.switched.insert(call.rsc.clone());
@@ -323,8 +328,14 @@ impl Driver {
     }
 
     pub(super) fn follow_container(&mut self, id: &InstanceId, rsc: &str) {
-        if self.truth.config().member(rsc).is_some_and(|it| it.resource.is_container()) {
+        let is_machine =
+            self.truth.config().member(rsc).is_some_and(|it| it.resource.is_container());
+        if is_machine || Replica::of_container(rsc).is_some() {
             let is_active = self.truth.instances.get(id).is_some_and(|it| it.held > Role::Stopped);
+            let host =
+                Replica::of_container(rsc).map(|it| (it.node(), self.world.machine_of(it.node())));
+            self.has_doubled_replica |=
+                is_active && host.is_some_and(|(guest, host)| ![guest, id.node].contains(&host));
             self.world.set_container(id.node, rsc, is_active);
         }
     }

@@ -188,6 +188,7 @@ impl Driver {
         self.run_tool(console, fencer::SERVICE, &[purge]);
         match new_name {
             Some(name) => {
+                self.world.set_alias(node, &name);
                 *entry = new_node(node, name);
                 self.world.counters.count("administrator: rename a node");
                 self.after(NEXT_COMMAND_NS, Timer::Start(node));

@@ -64,6 +64,9 @@ impl Driver {
             Action::FailNext(which, verb, code) => {
                 self.agents.armed.insert((self.primitive(which)?, *verb), *code);
             }
+            Action::Container(which, fault) => {
+                self.disturb_container(&self.primitive(which)?, *fault)?
+            }
             Action::RaiseScores(target) => self.agents.preferred = Some(self.node(target)?),
             Action::Repair => self.repair(),
             Action::Run(target, software) => self.set_software(self.node(target)?, *software),

@@ -3,6 +3,7 @@
 
 mod administrator;
 mod agents;
+mod containers;
 mod edits;
 mod faults;
 mod fence_devices;
@@ -26,6 +27,7 @@ use super::check::{self, Checker, Violation};
 use super::config::{Config, MILLI, Verb};
 use super::forecasts::Prediction;
 use super::incidents::History;
+use super::replica::Replica;
 use super::service::{Call, InstanceId};
 use super::stack::{GeneratedStack, Shared};
 use super::tap::{Process, Tapped};
@@ -59,6 +61,9 @@ pub(super) struct Driver {
     edited_at: u64,
     wait: Wait,
     violation: Option<Violation>,
+    /// A setting has allowed a replica's container to run twice. The world has only one node for the
+    /// replica, so the run ends.
+    has_doubled_replica: bool,
     history: Option<History>,
     prediction: Option<Prediction>,
 }
@@ -96,6 +101,7 @@ enum Timer {
     Thaw(Node),
     Resume(Node, &'static str),
     RepairFencing,
+    EndContainer(Replica),
     /// The monitor of its connection has had the time to notice the loss of a remote node.
     RemoteMissed,
     /// The node list has been reloaded, and the administrator can continue with this node.
@@ -152,6 +158,7 @@ impl Driver {
             edited_at: 0,
             wait: Wait::default(),
             violation: None,
+            has_doubled_replica: false,
             history: case.site.has(Trait::Timeline).then(History::default),
             prediction: None,
         }
@@ -162,6 +169,10 @@ impl Driver {
         self.set_up_site();
         for step in &case.steps {
             self.wait_for(step.0)?;
+            if self.has_doubled_replica {
+                self.world.counters.count("exempt: the steps after a doubled replica");
+                return Ok(());
+            }
             if step.0 == Trigger::Settled {
                 self.check_prediction()?;
                 self.check_incidents(false)?;
@@ -200,6 +211,10 @@ impl Driver {
             self.world.processes.local_ns = (5_000, 20 * MILLI);
         }
         for node in self.world.all_nodes() {
+            if Replica::of_node(node).is_some() {
+                self.world.start_after_stop(node);
+                continue;
+            }
             self.truth.node(node).booted_at = self.world.has_power(node).then_some(0);
             if self.truth.config().nodes.contains_key(&node) {
                 let software = self.site.initially.get(&node).copied();
@@ -229,7 +244,7 @@ impl Driver {
             let now = self.world.now();
             let timer_at = self.timers.keys().next().map_or(u64::MAX, |(at, _)| *at);
             let due_at = self.wait.due_at.unwrap_or(u64::MAX);
-            if now >= due_at {
+            if now >= due_at || self.has_doubled_replica {
                 break;
             } else if now >= timer_at {
                 let (_, timer) = self.timers.pop_first().expect("a timer is due");
@@ -263,7 +278,9 @@ impl Driver {
                 (Tapped::Exited(status), Some(it)) => it.on_exit(&mut self.world, process, *status),
                 _ => {}
             }
+            let is_replica = Replica::of_node(process.node).is_some();
             match event {
+                Tapped::Started | Tapped::Exited(_) if is_replica => {}
                 Tapped::Started => self.on_daemon_start(process),
                 Tapped::Exited(status) => self.on_daemon_exit(process, status),
                 Tapped::ControllerState(state) => self.on_controller_state(process.node, state),
@@ -298,6 +315,7 @@ impl Driver {
             Timer::Thaw(node) => self.world.thaw(node),
             Timer::Resume(node, daemon) => self.resume(node, daemon),
             Timer::RepairFencing => self.repair_fencing(),
+            Timer::EndContainer(replica) => self.end_container(replica),
             Timer::RemoteMissed => {}
             Timer::Purge(node, new_name) => self.purge_node(node, new_name),
             Timer::Start(node) => self.set_software(node, Software::Everything),
@@ -309,7 +327,8 @@ impl Driver {
         if !self.world.has_power(parent.node) {
             return;
         }
-        let (work, duration_ns) = match Call::read(parent.node, spawn, self.truth.now) {
+        let machine = self.world.machine_of(parent.node);
+        let (work, duration_ns) = match Call::read(parent.node, machine, spawn, self.truth.now) {
             Some(call) => self.begin_agent(call),
             None if spawn.program.contains("fence_") => self.begin_fence_agent(spawn),
             None => (Work::Reply(0, agents::METADATA.into()), Some(10 * MILLI)),

@@ -8,6 +8,7 @@ use crate::stacks::corosync::DAEMON as COROSYNC;
 use crate::stacks::whole::generated::case::{Software, Trait, Trigger};
 use crate::stacks::whole::generated::check::{self, Checker, Violation, bounds};
 use crate::stacks::whole::generated::config::{MILLI, NodeKind, Role, SECOND};
+use crate::stacks::whole::generated::replica::{Replica, primitive_of, remote_name};
 use crate::stacks::whole::generated::stack::{BASED, EXECUTOR, SBD_TIMEOUT_MS, has_sbd};
 use crate::stacks::whole::generated::tap::Process;
 use crate::stacks::whole::remotes::is_remote;
@@ -47,6 +48,14 @@ impl Driver {
     }
 
     pub(super) fn on_observation(&mut self, seen: Observation) {
+        if let Event::Power { target, on, .. } = seen.event
+            && let Some(replica) = Replica::of_node(target)
+        {
+            if !on {
+                self.on_container_end(replica);
+            }
+            return;
+        }
         match seen.event {
             Event::View { members, .. } => {
                 let left = &self.truth.node(seen.node).ring - &members;
@@ -125,7 +134,7 @@ impl Driver {
             self.narrate(node, format_args!("{daemon} on {node} exits with {status:?}"));
             let here =
                 self.truth.instances.iter().filter(|(id, _)| id.node == node || is_remote(id.node));
-            for rsc in here.map(|(_, it)| it.rsc.clone()).collect::<Vec<_>>() {
+            for rsc in here.map(|(_, it)| primitive_of(&it.rsc)).collect::<Vec<_>>() {
                 self.truth.left_behind.insert(rsc);
             }
             self.report(check::controller_exit(&self.truth, node, status));
@@ -261,7 +270,7 @@ impl Driver {
     /// The cluster node that hosts a remote node's connection, according to the DC.
     pub(super) fn host_of(&self, remote: Node) -> Option<Node> {
         let status = check::Status::on(&self.world, self.dc()?)?;
-        let hosts = |host: &Node| status.role(*host, &remote.to_string()) == Some(Role::Started);
+        let hosts = |host: &Node| status.role(*host, &remote_name(remote)) == Some(Role::Started);
         self.world.nodes().into_iter().find(hosts)
     }
 

@@ -9,6 +9,7 @@ use sansio::observe::Node;
 
 use crate::stacks::whole::generated::check::is_in_maintenance;
 use crate::stacks::whole::generated::config::{Role, Verb};
+use crate::stacks::whole::generated::replica::Replica;
 use crate::stacks::whole::generated::service::Call;
 use crate::stacks::whole::generated::truth::Truth;
 use crate::stacks::whole::remotes::is_remote;
@@ -85,7 +86,8 @@ impl Prediction {
 
     pub(in super::super) fn on_action(&mut self, truth: &Truth, call: &Call) {
         if !matches!(call.verb, Verb::Monitor | Verb::Notify) {
-            let node = &truth.config().nodes[&call.id.node].name;
+            let host = || truth.config().nodes[&call.id.node].name.clone();
+            let node = call.replica.map_or_else(host, Replica::name);
             self.executed.insert(format!("{} {} on {node}", call.verb.name(), call.rsc));
         }
     }
@@ -179,7 +181,10 @@ impl Prediction {
 
     /// Fence devices and remote connections have no resource agent, and a guest no fence device.
     fn predicted_actions(&self, truth: &Truth) -> BTreeSet<String> {
-        let is_service = |id: &str| truth.versions.iter().any(|it| it.member(id).is_some());
+        let is_service = |id: &str| {
+            Replica::of_container(id).is_some()
+                || truth.versions.iter().any(|it| it.member(id).is_some())
+        };
         let steps = self.plan.transitions.iter().flatten();
         let texts = steps.filter_map(|step| match step.resource.as_deref().map(primitive_of) {
             Some(rsc) => is_service(rsc).then(|| format!("{} {rsc} on {}", step.action, step.node)),
@@ -220,7 +225,8 @@ impl Prediction {
 }
 
 fn working(truth: &Truth) -> BTreeSet<Service> {
-    let roles = truth.instances.values().flat_map(|it| [(it, Role::Started), (it, Role::Promoted)]);
+    let services = truth.instances.values().filter(|it| Replica::of_container(&it.rsc).is_none());
+    let roles = services.flat_map(|it| [(it, Role::Started), (it, Role::Promoted)]);
     roles.filter(|(it, role)| it.serves(*role)).map(|(it, role)| (it.rsc.clone(), role)).collect()
 }
 
