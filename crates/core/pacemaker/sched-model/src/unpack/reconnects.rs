@@ -1,5 +1,7 @@
 //! [SCHED-106] Guests that are still running, although their connection has stopped.
 
+use pcmk_types::Task;
+
 use crate::cluster::Cluster;
 use crate::flags::RscFlags;
 use crate::history::RscHistory;
@@ -31,6 +33,17 @@ impl Cluster {
         let histories = self.histories.for_resource(&self[host].name, &self[guest].name);
         let mut entries = histories.flat_map(RscHistory::entries).map(|it| &self.histories[it]);
         entries.any(|it| it.is_last_failure && !it.is_probe() && !it.is_restarted())
+    }
+
+    /// [SCHED-118] Whether a guest's container or virtual machine is known to be active only from a
+    /// probe, as after a restart of Pacemaker on its host.
+    pub fn was_found_running(&self, guest: NodeIdx) -> bool {
+        let Some(container) = self.guest_container(guest).map(|it| &self[it]) else { return false };
+        container.running_on.iter().any(|host| {
+            let histories = self.histories.for_resource(&self[*host].name, &container.id);
+            let mut entries = histories.flat_map(RscHistory::entries).map(|it| &self.histories[it]);
+            entries.all(|it| it.task == Some(Task::Monitor))
+        })
     }
 
     /// Whether a guest without a connection is presumed to be running its resources.

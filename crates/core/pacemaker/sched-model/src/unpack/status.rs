@@ -23,9 +23,9 @@ impl Cluster {
             self.unpack_node_state(at);
         }
         // A remote node's history can be unpacked only after that of its connection, so repeat
-        // until nothing changes. With fencing enabled, the remaining nodes are unpacked afterwards.
+        // until nothing changes. The remaining nodes that can be fenced are unpacked afterwards.
         while self.unpack_histories(false) || self.unpack_claims() {}
-        self.unpack_histories(self.options.fencing_enabled);
+        self.unpack_histories(true);
         self.unpack_claims();
         debug_assert!(self.unread_claims.is_empty(), "every claim is unpacked");
         for container in std::mem::take(&mut self.containers_to_stop).into_iter().rev() {
@@ -156,8 +156,8 @@ impl Cluster {
         }
     }
 
-    /// Unpacks the history of every node that is ready for it, or of all remaining nodes if `force`
-    /// is true. Returns whether any was unpacked.
+    /// Unpacks the history of every node that is ready for it. With `force`, that includes the nodes
+    /// that can be fenced. Returns whether any was unpacked.
     fn unpack_histories(&mut self, force: bool) -> bool {
         let mut any = false;
         let plain = vec![OnceCell::new(); self.histories.subject_count()];
@@ -165,7 +165,8 @@ impl Cluster {
             let state = &self.histories.states[at];
             let (Some(id), Some(name)) = (&state.id, &state.name) else { continue };
             let Some(node) = self.find_node(id, Some(name)) else { continue };
-            if self[node].unpacked || !(force || self.is_ready_to_unpack(node)) {
+            let is_forced = force && (self.options.fencing_enabled || self.is_running_guest(node));
+            if self[node].unpacked || !(is_forced || self.is_ready_to_unpack(node)) {
                 continue;
             }
             if self[node].is_remote() {
@@ -178,6 +179,13 @@ impl Cluster {
             any = true;
         }
         any
+    }
+
+    /// [SCHED-119] Whether a node is a guest whose container is active. Stopping that container fences
+    /// the guest without a device.
+    fn is_running_guest(&self, node: NodeIdx) -> bool {
+        (self.verdict.is_planned || self.verdict.is_observed)
+            && self.current_guest_container(node).is_some_and(|it| !self[it].running_on.is_empty())
     }
 
     /// [SCHED-32] Whether the history of every cluster node has been read. Only then is a remote

@@ -124,17 +124,13 @@ impl Assigner<'_> {
         let mandatory = colocation.score >= INFINITY;
         let needs_promoted = colocation.primary_role >= Role::Promoted;
         let needs_role = needs_promoted || self.needs_unpromoted(index);
-        // [SCHED-82] Pairing would accept any replica, whatever its role.
-        let follows_promotion = self.cluster.verdict.is_planned
-            && mandatory
-            && needs_role
-            && colocation.dependent_role != Role::Promoted
+        // [SCHED-82] Pairing considers one replica only, whatever its role and the dependent's other
+        // colocations. It remains for a dependent's promotion, which does not choose a node.
+        let chooses_node = colocation.dependent_role != Role::Promoted
             && self.cluster[dependent].is(RscFlags::UNASSIGNED);
-        // [SCHED-25] Pairing would keep the dependent away from one replica only.
-        let avoids_all = self.cluster.verdict.is_planned && colocation.score <= -INFINITY;
-        if self.cluster[colocation.dependent].kind() > ResourceKind::Group
-            && !(follows_promotion || avoids_all)
-        {
+        let considers_all =
+            self.cluster.verdict.is_planned && (chooses_node || colocation.score <= -INFINITY);
+        if self.cluster[colocation.dependent].kind() > ResourceKind::Group && !considers_all {
             if let Some(container) = self.compatible_container(dependent, bundle) {
                 return self.apply_colocation(dependent, container, index);
             }
@@ -148,6 +144,11 @@ impl Assigner<'_> {
         let hosts: Vec<(NodeIdx, i32)> = replicas
             .iter()
             .filter(|replica| !self.cluster.any_has(replica.container, RscFlags::BLOCKED))
+            // [SCHED-117] A container whose primitive cannot run provides no service.
+            .filter(|replica| {
+                let is_empty = |child: RscIdx| self.cluster[child].assigned.is_none();
+                !(self.cluster.verdict.is_planned && replica.child.is_some_and(is_empty))
+            })
             .filter(|replica| {
                 let is_promoted = |child: RscIdx| self.cluster[child].next_role >= Role::Promoted;
                 !needs_role || replica.child.is_some_and(is_promoted) == needs_promoted

@@ -90,7 +90,14 @@ fn apply_location_nodes(
         cause
     });
     cluster.set_cause(|_| cause.unwrap_or_default());
+    let names_node =
+        location.source.is_some_and(|it| cluster.document.node(it).attr("node").is_some());
     for (node, score) in nodes.iter().copied() {
+        // [SCHED-116] A rule or a health score does not admit a resource to a bundle node.
+        let is_reserved = cluster.is_bundle_node(node) && !cluster[rsc].allowed.contains(node);
+        if is_reserved && !names_node && cluster.verdict.is_planned {
+            continue;
+        }
         let of_node = cluster[node].discovery;
         let resource = &mut cluster[rsc];
         match resource.allowed.get_mut(node) {

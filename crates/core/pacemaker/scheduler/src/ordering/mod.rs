@@ -12,6 +12,7 @@ mod collective;
 mod demotion;
 mod dependents;
 pub(crate) mod flags;
+mod found_guests;
 pub(crate) mod holds;
 mod implied;
 mod inputs;
@@ -38,6 +39,7 @@ use self::clearing::order_clearing_after_stops;
 use self::collective::optional_instance_starts;
 use self::demotion::require_promotions_after_restarts;
 use self::dependents::{interrupt_dependents, skip_unreachable_dependents};
+use self::found_guests::order_stops_after_discovery;
 use self::holds::{HeldActions, apply_holds, name_missing_probes};
 use self::implied::{
     order_after_failed_demotions, order_dependents_after_unfencing, order_returns_after_dependents,
@@ -130,6 +132,7 @@ pub(crate) fn apply_orderings(
         order_returns_after_dependents(orderer.cluster, orderings);
         order_dependents_after_unfencing(orderer.cluster, colocations);
         order_probes_after_removed(orderer.cluster);
+        order_stops_after_discovery(orderer.cluster, constraints);
         order_moves_after_fencing(orderer.cluster, colocations, may_stay);
     }
     OrderingOutcome { held_actions, unpaired: orderer.unpaired }

@@ -23,6 +23,9 @@ pub(super) const METADATA: &str = "<resource-agent name='Service'><version>1.1</
     <action name='stop'/><action name='monitor'/><action name='reload-agent'/></actions>\
     </resource-agent>";
 
+/// The local messages with which a tool connects through the proxy and gets its reply.
+const PROXIED_UPDATE_HOPS: u64 = 8;
+
 #[derive(Default)]
 pub(super) struct Agents {
     /// The exit code of the next such action. Without one, the action hangs.
@@ -57,7 +60,13 @@ impl Driver {
             }
             false => most_ms.min(200),
         };
-        let duration_ns = self.rng.range(most_ms * MILLI / 2, most_ms * MILLI);
+        let mut duration_ns = self.rng.range(most_ms * MILLI / 2, most_ms * MILLI);
+        // An agent exits only after the update of its score has been acknowledged.
+        let is_proxied_probe =
+            call.replica.is_some() && call.verb == Verb::Monitor && call.interval_ms == 0;
+        if is_proxied_probe {
+            duration_ns += PROXIED_UPDATE_HOPS * self.world.processes.local_ns.1;
+        }
         if call.interval_ms == 0 {
             if call.verb != Verb::Monitor {
                 self.narrate(call.id.node, format_args!("{call} begins"));
@@ -77,8 +86,7 @@ impl Driver {
         let is_refreshed = |it: &Self| Some(it.truth.instances.get(&call.id)?.is_refreshed);
         let was_refreshed = is_refreshed(self);
         self.begin_effect(&call);
-        // A real agent exits only after its update has passed the proxy and has been acknowledged.
-        if call.replica.is_some() && call.verb == Verb::Monitor {
+        if is_proxied_probe {
             self.update_score(&call);
         }
         let ends_refresh = was_refreshed == Some(true) && is_refreshed(self) == Some(false);
