@@ -50,6 +50,7 @@ usage: cargo xtask sim [--stack NAME] [--seeds N | --for TIME] [--from SEED] [--
                      switchovers  overlapping faults while a service or a promotion moves
                      constraints  generated clusters with roles in colocations, tags and templates
                      failures     routine work after failures that are not cleaned up
+                     bundles      bundles, and faults of their containers
                    A campaign of whole also runs a campaign of generated.
 
   --seeds N        Run N seeds (default: 300, unless the stack sets its own count)

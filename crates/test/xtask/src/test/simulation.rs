@@ -32,6 +32,7 @@ const CAMPAIGNS: &[(&str, Option<&str>)] = &[
     ("--stack switchovers --seeds 50", None),
     ("--stack constraints --seeds 30", None),
     ("--stack failures --seeds 20", None),
+    ("--stack bundles --seeds 20", None),
     ("--stack remote --seeds 10", None),
     ("--stack fencer --mutants", None),
     ("--stack sweep --mutants", None),

@@ -63,7 +63,7 @@ impl Cluster {
             self.is_active_orphan(*rsc)
                 && split_container_id(&self[*rsc].id).is_some_and(|(id, _)| id == &*self[bundle].id)
         };
-        self.top_level.iter().copied().filter(|_| self.verdict.is_planned).filter(is_own).collect()
+        self.top_level.iter().copied().filter(is_own).collect()
     }
 
     fn is_active_orphan(&self, rsc: RscIdx) -> bool {

@@ -13,7 +13,7 @@ use sched_model::{
 use super::colocations::Colocations;
 use super::orderings::{AddOrderings, Endpoint, Orderings};
 use crate::common::nodes::allowed_by_name;
-use crate::common::resources::{replicas, sort_instances_by_number};
+use crate::common::resources::{instances_of, max_per_node, replicas, sort_instances_by_number};
 
 const GRAPHED_FIRST: OrderingFlags = OrderingFlags::THEN_IMPLIES_FIRST_GRAPHED;
 
@@ -371,14 +371,11 @@ impl ImplicitConstraints<'_> {
 /// Bundles.
 impl ImplicitConstraints<'_> {
     fn add_for_bundle(&mut self, rsc: RscIdx) {
-        let removed = self.cluster.removed_containers(rsc);
         for replica in replicas(self.cluster, rsc) {
             self.add_for_replica(rsc, &replica);
-            // [SCHED-81] A removed replica keeps the ports and the storage of its host until it stops.
-            for other in removed.iter().copied() {
-                let relation = ORDERED | BLOCKS | OrderingFlags::IF_ON_SAME_NODE;
-                self.order_tasks(other, Task::Stop, replica.container, Task::Start, relation);
-            }
+        }
+        if self.cluster.verdict.is_planned && max_per_node(self.cluster, rsc) == 1 {
+            self.order_successors_on_host(rsc);
         }
         let Some(inner) = self.cluster.bundled_resource(rsc) else { return };
         self.order_tasks(rsc, Task::Start, inner, Task::Start, GRAPHED_FIRST);
@@ -421,6 +418,22 @@ impl ImplicitConstraints<'_> {
         }
         for former in self.cluster.former_containers(container) {
             self.order_former_container(replica, former);
+        }
+    }
+
+    /// [SCHED-120] A failed or removed container keeps the ports of its host until it has stopped.
+    fn order_successors_on_host(&mut self, bundle: RscIdx) {
+        let containers = instances_of(self.cluster, bundle);
+        let mut leaving = self.cluster.removed_containers(bundle);
+        leaving.extend(containers.iter().filter(|it| self.cluster[**it].is(RscFlags::FAILED)));
+        let relation = ORDERED | BLOCKS | OrderingFlags::IF_ON_SAME_NODE;
+        for first in leaving {
+            for then in containers.iter().copied() {
+                let hosts = &self.cluster[first].running_on;
+                if !self.cluster[then].running_on.iter().any(|host| hosts.contains(host)) {
+                    self.order_tasks(first, Task::Stop, then, Task::Start, relation);
+                }
+            }
         }
     }
 

@@ -9,7 +9,7 @@ use crate::planned::{PLANNED, collective, connection, without_probes};
 use crate::summaries::text;
 
 /// A bundle of the promotable `p`, whose addresses begin at 10.0.0.`host`.
-fn bundle(runtime: &str, replicas: usize, host: u8) -> String {
+pub(crate) fn bundle(runtime: &str, replicas: usize, host: u8) -> String {
     format!(
         "<bundle id='db'><{runtime} image='i' replicas='{replicas}' promoted-max='1'/>\
          <network ip-range-start='10.0.0.{host}'/>{}</bundle>",
@@ -19,7 +19,7 @@ fn bundle(runtime: &str, replicas: usize, host: u8) -> String {
 
 /// Adds the history of a replica with podman. Replica 0 is promoted on node two, and replica 1 runs on
 /// node one. `last` is the container's last action with its result.
-fn with_replica(small: TestCluster, number: usize, last: (&str, i32)) -> TestCluster {
+pub(crate) fn with_replica(small: TestCluster, number: usize, last: (&str, i32)) -> TestCluster {
     let (node, ip) = (1 - number, format!("db-ip-10.0.0.{}", number + 1));
     let (container, guest) = (format!("db-podman-{number}"), format!("db-{number}"));
     let small = with_part(small, node, &ip, &agent_entry(&ip, "IPaddr2", RUNNING));
@@ -28,12 +28,12 @@ fn with_replica(small: TestCluster, number: usize, last: (&str, i32)) -> TestClu
     with_guest(small, number)
 }
 
-fn agent_entry(id: &str, agent: &str, (task, rc): (&str, i32)) -> String {
+pub(crate) fn agent_entry(id: &str, agent: &str, (task, rc): (&str, i32)) -> String {
     entry(id, task, rc).replace("systole", "heartbeat").replace("Nothing", agent)
 }
 
 /// Adds the history of a part. It has the parameters that it would have in `resized(2)`.
-fn with_part(small: TestCluster, node: usize, id: &str, history: &str) -> TestCluster {
+pub(crate) fn with_part(small: TestCluster, node: usize, id: &str, history: &str) -> TestCluster {
     let original = without_probes(2).resource(&bundle("podman", 2, 1)).parsed();
     let mut cluster = Cluster::unpack(&original, 1_700_000_000, false).unwrap();
     let rsc = cluster.find(id).unwrap();
@@ -43,7 +43,7 @@ fn with_part(small: TestCluster, node: usize, id: &str, history: &str) -> TestCl
 }
 
 /// Adds the history of the primitive in a replica.
-fn with_guest(small: TestCluster, number: usize) -> TestCluster {
+pub(crate) fn with_guest(small: TestCluster, number: usize) -> TestCluster {
     let guest = format!("db-{number}");
     small.status(&format!(
         "<node_state id='{guest}' uname='{guest}' remote_node='true' in_ccm='true'>\
@@ -61,12 +61,12 @@ fn edited(runtime: &str, host: u8, last: (&str, i32)) -> TestCluster {
 }
 
 /// Two running replicas of a bundle that is now configured with this many.
-fn resized(replicas: usize) -> TestCluster {
+pub(crate) fn resized(replicas: usize) -> TestCluster {
     let small = without_probes(2).resource(&bundle("podman", replicas, 1));
     with_replica(with_replica(small, 1, RUNNING), 0, RUNNING)
 }
 
-const RUNNING: (&str, i32) = ("start", 0);
+pub(crate) const RUNNING: (&str, i32) = ("start", 0);
 
 /// [SCHED-81]
 #[test]

@@ -7,12 +7,17 @@ use crate::roles::ban;
 
 const ENDS: &str = "migrate_source='one' migrate_target='two' interval=";
 
+const FAILED_CONNECTION: &str =
+    "<lrm_rsc_op id='guest_last_failure_0' operation='monitor' interval='30000'
+    operation_key='guest_monitor_30000' call-id='2' rc-code='1' op-status='0' last-rc-change='50'
+    transition-key='2:1:0:0f0f0f0f-0000-0000-0000-000000000000'/></lrm_resource>";
+
 /// The guest runs `app`, and the last action of its connection on node one is `task`.
 fn guest(task: &str, planner: &str) -> TestCluster {
     guest_with(&entry("app", "start", 0), task, planner)
 }
 
-fn with_fencing(small: TestCluster) -> TestCluster {
+pub(crate) fn with_fencing(small: TestCluster) -> TestCluster {
     let small = small.fencing().option("enable-startup-probes", "false");
     small.resource("<primitive id='power' class='stonith' type='x'/>")
 }
@@ -74,18 +79,24 @@ fn a_guest_without_a_connection_is_fenced_only_if_its_machine_must_stop() {
 /// [SCHED-106]
 #[test]
 fn a_guests_recovery_continues_after_the_stop_of_its_failed_connection() {
-    let failure = "<lrm_rsc_op id='guest_last_failure_0' operation='monitor' interval='30000'
-        operation_key='guest_monitor_30000' call-id='2' rc-code='1' op-status='0' last-rc-change='50'
-        transition-key='2:1:0:0f0f0f0f-0000-0000-0000-000000000000'/></lrm_resource>";
     let restarts = |mark: &str| {
         let stopped = connection("guest", "stop", 0)
             .replace("class", &format!("recovered='{mark}' class"))
-            .replace("</lrm_resource>", failure);
+            .replace("</lrm_resource>", FAILED_CONNECTION);
         let small = guest_connected_by(stopped, &entry("app", "start", 0), PLANNED);
         let small = with_fencing(small).constraint(&location("vm", "one", "100"));
         has(&small.ran(0, "vm", "start", 0), "vm_stop_0")
     };
     assert_eq!(["2:50", "2:50:restarted"].map(restarts), [true, false]);
+}
+
+/// [SCHED-119]
+#[test]
+fn a_guest_is_recovered_without_fencing_after_the_stop_of_its_failed_connection() {
+    let stopped = connection("guest", "stop", 0).replace("</lrm_resource>", FAILED_CONNECTION);
+    let small = guest_connected_by(stopped, &entry("app", "start", 0), PLANNED);
+    let small = small.constraint(&location("vm", "one", "100")).ran(0, "vm", "start", 0);
+    assert!(is_sequence(&small, &["vm_stop_0", "app_start_0"]), "{:?}", small.actions());
 }
 
 /// [SCHED-107]

@@ -29,6 +29,7 @@ mod recheck;
 mod recovery;
 mod recurring;
 mod relations;
+mod replicas;
 mod revisions;
 mod role_colocations;
 mod roles;

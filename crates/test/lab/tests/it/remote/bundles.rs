@@ -1,8 +1,8 @@
 //! Bundles in podman. The image has the pair's pacemaker-remoted and tools. Node n3 builds it, and
 //! is then the client of the bundle's ports.
 
-use super::Pair;
 use super::fixture::{REMOTE, RemoteLab};
+use super::{Pair, Stack};
 
 /// Two replicas with their own addresses, one of which is promoted.
 pub(super) fn promotable(pair: Pair) {
@@ -24,6 +24,45 @@ pub(super) fn promotable(pair: Pair) {
     assert_eq!(lab.actions()[before + 2..], [format!("fence n{victim}")]);
     assert_eq!(fetch(&lab, &address_of(1 - promoted)), "Promoted");
     lab.assert_no_respawn();
+}
+
+/// [SCHED-106, SCHED-118] Pacemaker restarts on both hosts in maintenance mode, and then the
+/// promoted replica's host loses its controller. Neither interrupts a replica or its dependent.
+#[test]
+fn a_podman_bundle_outlasts_a_restart_in_maintenance_and_the_controller_of_its_host() {
+    let lab =
+        start_bundle(Pair { cluster: Stack::Ours, remoted: Stack::Ours }, "remote/bundle.xml");
+    let promoted = wait_for_promotion(&lab);
+    let host = host_of(&lab, promoted);
+    lab.configure(
+        "<primitive id='vip' class='ocf' provider='heartbeat' type='Dummy'/>",
+        "<rsc_colocation id='c' rsc='vip' with-rsc='db' with-rsc-role='Promoted' score='INFINITY'/>",
+    );
+    lab.wait_until_on(1, "vip", &format!("n{host}"));
+    lab.settle(1);
+    // The agent writes this file whenever the role changes.
+    let changes = || [1, 2].map(|host| lab.ok(host, "stat -c '%n %y' /var/local/db/*/role"));
+    let before = (changes(), lab.actions());
+    let assert_untouched = || {
+        assert_eq!(wait_for_promotion(&lab), promoted);
+        assert_eq!((changes(), lab.actions()), before);
+    };
+
+    lab.ok(1, "crm_attribute --name maintenance-mode --update true");
+    lab.settle(1);
+    lab.order(&["stop", "1,2"]);
+    lab.start_nodes("1,2");
+    lab.settle(1);
+    lab.ok(1, "crm_attribute --name maintenance-mode --delete");
+    assert_untouched();
+
+    // [REM-21] A younger executor cannot show that its node has not rebooted.
+    lab.wait(host, "test $(ps -o etimes= -p $(pidof pacemaker-execd)) -gt 6");
+    let pid = lab.ok(host, "pidof pacemaker-controld");
+    lab.order(&["kill-daemon", &host.to_string(), "pacemaker-controld"]);
+    lab.wait(host, &format!("pid=$(pidof pacemaker-controld) && test $pid != {pid}"));
+    lab.wait(host, "crmadmin --quiet --dc_lookup");
+    assert_untouched();
 }
 
 /// One replica without an address, which the cluster reaches through a port of its host.

@@ -1,6 +1,7 @@
 //! Plants a violation for each checker in the real stack. Most plants give the cluster another
 //! configuration than the one that the checkers expect.
 
+mod bundles;
 mod constraints;
 mod failures;
 

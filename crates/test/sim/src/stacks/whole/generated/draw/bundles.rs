@@ -1,5 +1,6 @@
 //! Draws clusters with bundles, the faults of their containers, and restarts in maintenance mode.
 
+use sansio::Rng;
 use sansio::observe::Node;
 
 use super::Generator;
@@ -16,6 +17,11 @@ impl Generator {
         let mut generator = Self::new(seed);
         let node = |id| (Node(id), NodeConfig::new(Node(id), NodeKind::Cluster));
         generator.config.nodes = (1..=nodes).map(node).collect();
+        let mut variant = Rng::new(seed).fork(8);
+        if variant.chance(100) {
+            let remote = NodeConfig::new(Node(101), NodeKind::Remote { reconnect_s: 0 });
+            generator.config.nodes.insert(Node(101), remote);
+        }
         generator.properties();
         generator.fencing();
         generator.site();
@@ -33,7 +39,10 @@ impl Generator {
             }
             generator.config.resources.push(resource);
         }
-        generator.constraints();
+        match variant.chance(250) {
+            true => generator.role_constraints(),
+            false => generator.constraints(),
+        }
         generator
     }
 
@@ -83,6 +92,8 @@ impl Generator {
     /// Restarts Pacemaker on one node or on all while the cluster is in maintenance mode, as an
     /// upgrade does. No service may be interrupted.
     pub(super) fn restart_in_maintenance(&mut self) -> Vec<Step> {
+        // A node that joins for the first time is a reason to move services.
+        self.site.initially.clear();
         let maintenance = |value| Action::Edit(Edit::Property("maintenance-mode", value));
         let mut actions = vec![Action::ExpectNoStop, maintenance(Some("true"))];
         for _ in 0..self.rng.range(1, 2) {

@@ -61,14 +61,17 @@ pub(super) fn failures_case(seed: u64, nodes: u32) -> Case {
     Case { seed, config: generator.config, site: generator.site, steps }
 }
 
-/// A cluster with bundles. A fifth of the seeds have forecasts, and a tenth restart Pacemaker in
-/// maintenance mode.
+/// A cluster with bundles. A fifth of the seeds have forecasts, a tenth restart Pacemaker in
+/// maintenance mode, and another tenth have routine work after failures.
 pub(super) fn bundles_case(seed: u64, nodes: u32) -> Case {
     let mut generator = Generator::with_bundles(seed, nodes);
     match seed % 10 {
         0 | 5 => generator.with_forecasts(seed),
-        1 => {
-            let steps = generator.restart_in_maintenance();
+        kind @ (1 | 2) => {
+            let steps = match kind {
+                1 => generator.restart_in_maintenance(),
+                _ => generator.work_after_failures(),
+            };
             Case { seed, config: generator.config, site: generator.site, steps }
         }
         _ => generator.with_steps(seed),

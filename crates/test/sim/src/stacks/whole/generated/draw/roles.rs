@@ -41,15 +41,19 @@ impl Generator {
         }
     }
 
-    /// A resource depends only on earlier ones, so no constraints form a cycle.
     fn related_resources(&mut self) {
         let palette = self.promotable_palette();
         let is_sticky = self.percent(40);
         self.config.rsc_defaults.extend(is_sticky.then(|| ("resource-stickiness", "100".into())));
         let count = self.rng.range(2, 4);
-        let all: Vec<_> =
+        self.config.resources =
             (1..=count).map(|it| self.resource(&palette, &format!("r{it}"))).collect();
-        self.config.resources.clone_from(&all);
+        self.role_constraints();
+    }
+
+    /// A resource depends only on earlier ones, so no constraints form a cycle.
+    pub(super) fn role_constraints(&mut self) {
+        let all = self.config.resources.clone();
         let has_set = all.len() > 2 && self.percent(40);
         if has_set {
             let kind = self.pick(&[SetKind::AnyOf, SetKind::AnyOf, SetKind::Apart]);

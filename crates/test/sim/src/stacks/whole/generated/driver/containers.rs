@@ -25,6 +25,7 @@ impl Driver {
             ContainerFault::Exit => {
                 self.world.kill_daemon(replica.node(), REMOTED).expect("the stack has this daemon");
                 self.record_container_fault(replica, host);
+                self.on_container_end(replica);
                 self.after(TEARDOWN_NS, Timer::EndContainer(replica));
             }
             ContainerFault::PauseMs(ms) => {

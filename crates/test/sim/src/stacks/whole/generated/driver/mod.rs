@@ -329,6 +329,10 @@ impl Driver {
         }
         let machine = self.world.machine_of(parent.node);
         let (work, duration_ns) = match Call::read(parent.node, machine, spawn, self.truth.now) {
+            // A container has only the agent of its own primitive.
+            Some(call) if call.replica.is_some_and(|it| it.primitive() != call.rsc) => {
+                (Work::Reply(pcmk_types::ocf::NOT_INSTALLED, String::new()), Some(MILLI))
+            }
             Some(call) => self.begin_agent(call),
             None if spawn.program.contains("fence_") => self.begin_fence_agent(spawn),
             None => (Work::Reply(0, agents::METADATA.into()), Some(10 * MILLI)),

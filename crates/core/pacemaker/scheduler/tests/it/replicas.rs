@@ -1,0 +1,142 @@
+//! What runs on a bundle node, and what follows the failure or discovery of a replica.
+
+use crate::bundles::{RUNNING, agent_entry, bundle, resized, with_guest, with_part, with_replica};
+use crate::cluster::{TestCluster, entry, primitive};
+use crate::guests::with_fencing;
+use crate::orders::is_sequence;
+use crate::planned::{PLANNED, collective, connection, without_probes};
+
+/// Whether an action matches, without and with the planner.
+fn has(small: impl Fn() -> TestCluster, matches: impl Fn(&str) -> bool) -> [bool; 2] {
+    ["", PLANNED].map(|status| small().status(status).actions().iter().any(|it| matches(it)))
+}
+
+/// Two replicas whose primitives have no history. Those are the last actions of each container and
+/// each connection.
+fn hosts(small: TestCluster, container: (&str, i32), remote: (&str, i32)) -> TestCluster {
+    (0..2).fold(small.resource(&bundle("podman", 2, 1)), |small, number| {
+        let (ip, podman) = (format!("db-ip-10.0.0.{}", number + 1), format!("db-podman-{number}"));
+        let (node, guest) = (1 - number, format!("db-{number}"));
+        let small = with_part(small, node, &ip, &agent_entry(&ip, "IPaddr2", RUNNING));
+        let small = with_part(small, node, &podman, &agent_entry(&podman, "podman", container));
+        with_part(small, node, &guest, &connection(&guest, remote.0, remote.1))
+    })
+}
+
+/// Adds a replica whose primitive has failed to start, and has this fail count.
+fn with_failed_start(small: TestCluster, guest: &str, count: &str) -> TestCluster {
+    small.status(&format!(
+        "<node_state id='{guest}' uname='{guest}' remote_node='true' in_ccm='true'>\
+         <lrm id='{guest}'><lrm_resources>{}</lrm_resources></lrm>\
+         <transient_attributes id='{guest}'><instance_attributes id='t{guest}'>\
+         <nvpair id='f{guest}' name='fail-count-p#start_0' value='{count}'/>\
+         </instance_attributes></transient_attributes></node_state>",
+        entry("p", "start", 1)
+    ))
+}
+
+/// [SCHED-106]
+#[test]
+fn a_replica_without_a_connection_is_reconnected() {
+    let small = || {
+        let small = hosts(with_fencing(TestCluster::of(2)), RUNNING, ("stop", 0));
+        with_guest(small, 0)
+    };
+    assert_eq!(has(small, |it| it.starts_with("stonith-db-0")), [true, false]);
+}
+
+/// [SCHED-115]
+#[test]
+fn a_bundle_node_is_not_unfenced() {
+    let device = "<primitive id='disk' class='stonith' type='x'><meta_attributes id='m'>\
+        <nvpair id='u' name='provides' value='unfencing'/></meta_attributes></primitive>";
+    let small = || TestCluster::of(1).fencing().resource(device).resource(&bundle("podman", 1, 1));
+    let running = || hosts(TestCluster::of(2).fencing().resource(device), RUNNING, RUNNING);
+    assert_eq!(has(running, |it| it.starts_with("stonith-db-0-on")), [true, false]);
+    assert!(is_sequence(&small().status(PLANNED), &["stonith-one-on", "db-podman-0_start_0"]));
+}
+
+/// [SCHED-116]
+#[test]
+fn no_foreign_resource_is_monitored_or_started_on_a_bundle_node() {
+    let monitor =
+        "<operations><op id='o' name='monitor' interval='9s' role='Stopped'/></operations>";
+    let monitored = || resized(2).primitive("app", &[], monitor);
+    assert_eq!(has(monitored, |it| it == "app_monitor_9000 db-0"), [true, false]);
+
+    let rule = "<rsc_location id='l' rsc='app'><rule id='r' score='100'>\
+        <expression id='e' attribute='#kind' operation='ne' value='cluster'/></rule></rsc_location>";
+    let drawn = || resized(2).primitive("app", &[], "").constraint(rule);
+    assert_eq!(has(drawn, |it| it.starts_with("app_start_0 db-")), [true, false]);
+
+    let named = "<rsc_location id='l' rsc='app' node='db-0' score='100'/>";
+    let placed = || resized(2).primitive("app", &[], "").constraint(named);
+    assert_eq!(has(placed, |it| it == "app_start_0 db-0"), [true, true]);
+}
+
+/// [SCHED-117]
+#[test]
+fn a_dependent_restarts_with_the_primitives_of_all_replicas() {
+    let small = || {
+        let small = hosts(without_probes(2), RUNNING, RUNNING);
+        let small = with_failed_start(with_failed_start(small, "db-0", "1"), "db-1", "1");
+        let small = small.primitive("app", &[], "").ran(0, "app", "start", 0);
+        small.constraint("<rsc_order id='o' first='db' then='app'/>")
+    };
+    assert_eq!(has(small, |it| it == "p_stop_0 db-0"), [true, true]);
+    assert_eq!(has(small, |it| it == "app_stop_0 one"), [false, true]);
+}
+
+/// [SCHED-117]
+#[test]
+fn a_dependent_avoids_a_container_without_its_primitive() {
+    let constraints = "<rsc_location id='l' rsc='app' node='two' score='5'/>\
+        <rsc_colocation id='c' rsc='app' with-rsc='db' score='INFINITY'/>";
+    let small = || {
+        let small = with_guest(hosts(without_probes(2), RUNNING, RUNNING), 1);
+        with_failed_start(small, "db-0", "INFINITY")
+            .primitive("app", &[], "")
+            .constraint(constraints)
+    };
+    assert_eq!(has(small, |it| it == "app_start_0 one"), [false, true]);
+}
+
+/// [SCHED-118]
+#[test]
+fn a_dependent_stops_only_after_a_found_replica_is_connected() {
+    let small = hosts(TestCluster::of(2), ("monitor", 0), ("monitor", 7));
+    let small = small.primitive("vip", &[], "").ran(1, "vip", "start", 0).constraint(
+        "<rsc_colocation id='c' rsc='vip' with-rsc='db' with-rsc-role='Promoted' score='INFINITY'/>",
+    );
+    assert!(is_sequence(&small.status(PLANNED), &["db-0_start_0", "vip_stop_0"]));
+}
+
+/// [SCHED-81]
+#[test]
+fn the_primitive_of_a_removed_replica_stops_as_an_instance() {
+    let keys = ["p_stop_0", "db-master_stopped_0"];
+    let small = with_replica(without_probes(2).resource(&bundle("podman", 1, 1)), 1, RUNNING);
+    assert!(is_sequence(&with_replica(small, 0, RUNNING).status(PLANNED), &keys));
+}
+
+/// [SCHED-82]
+#[test]
+fn a_clone_with_two_primaries_runs_where_both_do() {
+    let constraints = "<rsc_location id='l' rsc='other' node='one' score='5'/>\
+        <rsc_colocation id='c' rsc='apps' with-rsc='db' score='INFINITY'/>\
+        <rsc_colocation id='d' rsc='apps' with-rsc='other' score='INFINITY'/>";
+    let apps = collective("clone", "apps", &[("clone-max", "1")], &primitive("app", &[], ""));
+    let small = resized(2).resource(&apps).primitive("other", &[], "").constraint(constraints);
+    assert!(small.status(PLANNED).actions().contains(&"app:0_start_0 one".into()));
+}
+
+/// [SCHED-120]
+#[test]
+fn a_replica_starts_on_a_host_after_the_container_of_a_removed_one_has_stopped() {
+    let keys = ["db-podman-1_stop_0", "db-podman-0_start_0"];
+    let is_ordered = |status| {
+        let small = with_replica(without_probes(1).resource(&bundle("podman", 1, 1)), 1, RUNNING);
+        is_sequence(&small.status(status), &keys)
+    };
+    assert_eq!([is_ordered(""), is_ordered(PLANNED)], [false, true]);
+}
