@@ -1,0 +1,19 @@
+//! Cases with bundles.
+
+use super::*;
+
+#[test]
+fn the_guarantees_hold_with_bundles() {
+    for (seed, situation) in [
+        (31, "[SCHED-106] a replica is reconnected after maintenance"),
+        (308, "[SCHED-116] another resource has a monitor for the stopped role"),
+        (695, "[SCHED-116] a rule or a health score matches a bundle node"),
+        (200, "[SCHED-117] the primitive restarts in all containers"),
+        (371, "[SCHED-118] a probe finds a container whose primitive has a dependent"),
+        (767, "[SCHED-119] a replica is recovered without fencing"),
+        (1259, "[SCHED-82] a clone is colocated with a bundle"),
+    ] {
+        let case = draw::bundles_case(seed, draw::node_count(seed));
+        assert_eq!(verdict(&case, &case.config), None, "{situation}");
+    }
+}
