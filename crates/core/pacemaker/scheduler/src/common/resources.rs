@@ -67,6 +67,13 @@ pub(crate) fn instances_of(cluster: &Cluster, rsc: RscIdx) -> Vec<RscIdx> {
     }
 }
 
+/// [SCHED-117] The resource whose instances provide a bundle's service: its clone if it has a primitive,
+/// and otherwise `rsc` itself.
+pub(crate) fn service_of(cluster: &Cluster, rsc: RscIdx) -> RscIdx {
+    let is_bundle = cluster.verdict.is_planned && cluster[rsc].kind() == ResourceKind::Bundle;
+    is_bundle.then(|| cluster.bundled_resource(rsc)).flatten().unwrap_or(rsc)
+}
+
 /// Whether a resource is a clone or a bundle.
 pub(crate) fn has_instances(cluster: &Cluster, rsc: RscIdx) -> bool {
     cluster[rsc].kind() >= ResourceKind::Clone

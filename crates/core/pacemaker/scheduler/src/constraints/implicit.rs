@@ -378,7 +378,9 @@ impl ImplicitConstraints<'_> {
             self.order_successors_on_host(rsc);
         }
         let Some(inner) = self.cluster.bundled_resource(rsc) else { return };
-        self.order_tasks(rsc, Task::Start, inner, Task::Start, GRAPHED_FIRST);
+        // [SCHED-83] An order that blocks the bundle's start or promotion blocks that of its primitive.
+        let blocks = if self.cluster.verdict.is_planned { BLOCKS } else { OrderingFlags::empty() };
+        self.order_tasks(rsc, Task::Start, inner, Task::Start, GRAPHED_FIRST | blocks);
         self.order_tasks(inner, Task::Running, rsc, Task::Running, GRAPHED_THEN);
         self.order_tasks(rsc, Task::Stop, inner, Task::Stop, GRAPHED_FIRST);
         self.order_tasks(inner, Task::Stopped, rsc, Task::Stopped, GRAPHED_THEN);
@@ -389,8 +391,6 @@ impl ImplicitConstraints<'_> {
         self.order_promotable_restart(rsc);
         self.order_tasks(rsc, Task::Demote, inner, Task::Demote, GRAPHED_FIRST);
         self.order_tasks(inner, Task::Demoted, rsc, Task::Demoted, GRAPHED_THEN);
-        // [SCHED-83] An order that blocks the bundle's promotion blocks that of its replicas.
-        let blocks = if self.cluster.verdict.is_planned { BLOCKS } else { OrderingFlags::empty() };
         self.order_tasks(rsc, Task::Promote, inner, Task::Promote, GRAPHED_FIRST | blocks);
         self.order_tasks(inner, Task::Promoted, rsc, Task::Promoted, GRAPHED_THEN);
     }

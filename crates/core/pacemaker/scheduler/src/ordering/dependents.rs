@@ -14,12 +14,12 @@ use super::flags::task_of_instance;
 use super::inputs_through;
 use super::migration::cancel_migration;
 use super::roles::{
-    loses_role, primitives_in_role, resource_and_role, role_ended_by, service_of, stays_active,
+    loses_role, primitives_in_role, resource_and_role, role_ended_by, stays_active,
     stays_without_role,
 };
 use crate::common::graph_filter::belongs_in_graph;
 use crate::common::remote::stays_disconnected;
-use crate::common::resources::{has_instances, is_fully_managed};
+use crate::common::resources::{has_instances, is_fully_managed, service_of};
 use crate::constraints::Orderings;
 
 const OPTIONAL: ActionFlags = ActionFlags::OPTIONAL;

@@ -3,7 +3,7 @@
 use pcmk_types::Task;
 use sched_model::{ActionFlags, ActionIdx, Cluster, NodeIdx, ResourceKind, Role, RscIdx};
 
-use crate::common::resources::instances_of;
+use crate::common::resources::{instances_of, service_of};
 use crate::constraints::Endpoint;
 
 const OPTIONAL: ActionFlags = ActionFlags::OPTIONAL;
@@ -73,13 +73,6 @@ pub(super) fn loses_role(
         .filter(|members| members.iter().any(counts))
         .peekable();
     holders.peek().is_some() && holders.all(|members| members.iter().any(goes_down))
-}
-
-/// [SCHED-117] The resource whose instances provide a bundle's service: its clone if it has a primitive,
-/// and otherwise `rsc` itself.
-pub(super) fn service_of(cluster: &Cluster, rsc: RscIdx) -> RscIdx {
-    let is_bundle = cluster.verdict.is_planned && cluster[rsc].kind() == ResourceKind::Bundle;
-    is_bundle.then(|| cluster.bundled_resource(rsc)).flatten().unwrap_or(rsc)
 }
 
 /// Whether all members of a group, or any instance of another collective, currently have a role.

@@ -12,6 +12,7 @@ use sched_model::{ActionFlags, ActionIdx, OrderingFlags, ResourceKind, RscIdx, r
 use super::ConstraintUnpacker;
 use super::sets::{Operands, ResourceSet};
 use crate::common::resources::has_instances;
+use crate::common::resources::service_of;
 use crate::constraints::{AddOrderings, Endpoint};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -298,6 +299,7 @@ impl ConstraintUnpacker<'_> {
     /// group, clone or bundle only mark the beginning, and those of a group are runnable even if
     /// its members are blocked.
     fn order_completion(&mut self, rsc: RscIdx, task: &Task, then: ActionIdx) {
+        let rsc = service_of(self.cluster, rsc);
         let counts = OrderingFlags::MIN_RUNNABLE | OrderingFlags::FIRST_IMPLIES_THEN_GRAPHED;
         let done = match task {
             _ if mutant::active("SCHED-20/remove") => None,
