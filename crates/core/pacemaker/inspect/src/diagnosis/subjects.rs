@@ -141,7 +141,9 @@ impl Diagnosis {
             .unwrap_or_else(online);
         let active: Vec<&str> = plan[node].running.iter().map(|rsc| &*plan[*rsc].id).collect();
         let runs = match active.len() {
-            0 if self.is_unknown(node) => "What it runs is unknown".to_owned(),
+            0 if self.is_unknown(node) || plan.is_unprobed_guest(node) => {
+                "What it runs is unknown".to_owned()
+            }
             1..=NAMES_MAX if self.is_unknown(node) => {
                 format!("What it runs is unknown; it last ran {}", active.join(", "))
             }

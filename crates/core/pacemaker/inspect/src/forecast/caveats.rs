@@ -86,6 +86,15 @@ impl Caveats<'_> {
                 ));
             }
         }
+        let unprobed = present.node_order.iter().filter(|it| present.is_unprobed_guest(**it));
+        let unprobed = BTreeSet::from_iter(unprobed.map(|it| &*present[*it].name));
+        if !unprobed.is_empty() {
+            all.push(format!(
+                "These guests are running, but have not been probed: {}. The forecast takes their \
+                 resources for stopped. The cluster would keep any that it finds, and their dependents.",
+                list(unprobed)
+            ));
+        }
         if !request.fail.is_empty() && !end.options.fencing_enabled {
             all.push("Fencing is disabled, so a node that is only cut off would keep running its resources too.".into());
         }

@@ -46,6 +46,13 @@ impl Cluster {
         })
     }
 
+    /// Whether a guest was found running and is not connected yet, so that nothing in it is probed.
+    pub fn is_unprobed_guest(&self, guest: NodeIdx) -> bool {
+        self[guest].connection.is_some_and(|it| self[it].running_on.is_empty())
+            && self[guest].running.is_empty()
+            && self.was_found_running(guest)
+    }
+
     /// Whether a guest without a connection is presumed to be running its resources.
     pub fn awaits_reconnect(&self, guest: NodeIdx) -> bool {
         self.awaiting_reconnect.iter().any(|(node, _)| *node == guest)

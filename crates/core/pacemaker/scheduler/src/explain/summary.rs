@@ -12,6 +12,7 @@ use super::restart::changed;
 use super::{FenceReport, NodeReport, ResourceReport};
 use crate::causes;
 use crate::common::nodes::fencing_hold;
+use crate::common::resources::replicas;
 use crate::plan::Plan;
 
 /// The number of causes that fit into the first sentence. The rest become details.
@@ -196,6 +197,11 @@ impl Plan {
         let resource = &self[rsc];
         let nodes = &resource.running_on;
         let state = if nodes.is_empty() {
+            let mut replicas = replicas(self, self.outermost(rsc)).into_iter();
+            let guest = replicas.find(|it| it.child == Some(rsc)).and_then(|it| it.node);
+            if guest.is_some_and(|it| self.is_unprobed_guest(it)) {
+                return "has not been probed in its running container".to_owned();
+            }
             let state =
                 if self.is_isolated() { "is not active in this partition" } else { "is stopped" };
             return state.to_owned();

@@ -111,12 +111,12 @@ impl Orderer<'_> {
     /// dependent's `interleave` decides, and for a stop or demotion the dependent comes first.
     fn interleaves(&self, first: ActionIdx, then: ActionIdx, then_rsc: RscIdx) -> Option<RscIdx> {
         let first_rsc = self.cluster.actions[first].rsc?;
-        // [SCHED-83] A bundle's promotion concerns all instances of its own clone.
-        let is_own_promotion = self.cluster.actions[then].task == Task::Promote
+        // [SCHED-83] A bundle's start or promotion concerns all instances of its own clone.
+        let is_own_clone = matches!(self.cluster.actions[then].task, Task::Start | Task::Promote)
             && self.cluster.bundled_resource(first_rsc) == Some(then_rsc)
             && self.cluster.verdict.is_planned;
         if first_rsc == then_rsc
-            || is_own_promotion
+            || is_own_clone
             || !has_instances(self.cluster, first_rsc)
             || !has_instances(self.cluster, then_rsc)
         {

@@ -5,6 +5,7 @@ use crate::cluster::{TestCluster, entry, primitive};
 use crate::guests::with_fencing;
 use crate::orders::is_sequence;
 use crate::planned::{PLANNED, collective, connection, without_probes};
+use crate::summaries::text;
 
 /// Whether an action matches, without and with the planner.
 fn has(small: impl Fn() -> TestCluster, matches: impl Fn(&str) -> bool) -> [bool; 2] {
@@ -139,4 +140,38 @@ fn a_replica_starts_on_a_host_after_the_container_of_a_removed_one_has_stopped()
         is_sequence(&small.status(status), &keys)
     };
     assert_eq!([is_ordered(""), is_ordered(PLANNED)], [false, true]);
+}
+
+#[test]
+fn the_primitive_of_a_found_container_is_not_called_stopped() {
+    let answer = |container| {
+        let small = hosts(TestCluster::of(2), container, ("monitor", 7));
+        text(&small.option("maintenance-mode", "true"), "p:0").remove(0)
+    };
+    assert!(answer(("monitor", 0)).starts_with("p:0 has not been probed in its running container"));
+    assert!(answer(("monitor", 7)).starts_with("p:0 is stopped"));
+}
+
+/// [SCHED-117]
+#[test]
+fn an_alternative_counts_once_its_primitive_has_started() {
+    let sets = "<rsc_order id='o'><resource_set id='a' require-all='false' sequential='false'>\
+        <resource_ref id='db'/></resource_set><resource_set id='b'><resource_ref id='app'/>\
+        </resource_set></rsc_order>";
+    let is_ordered = |status| {
+        let small = hosts(without_probes(2), RUNNING, RUNNING).primitive("app", &[], "");
+        is_sequence(&small.constraint(sets).status(status), &["p:0_start_0", "app_start_0"])
+    };
+    assert_eq!([is_ordered(""), is_ordered(PLANNED)], [false, true]);
+}
+
+/// [SCHED-83]
+#[test]
+fn a_one_way_order_blocks_the_start_of_the_primitive() {
+    let small = || {
+        hosts(without_probes(2), RUNNING, RUNNING)
+            .primitive("base", &[("target-role", "Stopped")], "")
+            .constraint("<rsc_order id='o' first='base' then='db' symmetrical='false'/>")
+    };
+    assert_eq!(has(small, |it| it.starts_with("p:0_start_0")), [true, false]);
 }
