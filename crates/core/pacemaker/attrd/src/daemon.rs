@@ -24,6 +24,7 @@ use crate::clients::IpcServer;
 use crate::config::Config;
 use crate::election::{Voter, WriterElection};
 use crate::erase::Eraser;
+use crate::held_requests::HeldRequests;
 use crate::message::{Message, PROTOCOL_ATTRIBUTE, PROTOCOL_VERSION, Task};
 use crate::outputs::Outputs;
 use crate::peers::{ClusterLink, LocalNode};
@@ -56,6 +57,7 @@ pub struct AttributeManager {
     access: AccessChecks,
     alerts: Alerts,
     restoration: Restoration,
+    held: HeldRequests,
     /// Whether startup is still waiting for the first connection to the CIB manager.
     awaits_cib: bool,
     is_shutting_down: bool,
@@ -79,6 +81,7 @@ impl AttributeManager {
             access: AccessChecks::new(config.seed),
             alerts: Alerts::new(config.codec, first_conn + 2 * CONN_RANGE),
             restoration: Restoration::default(),
+            held: HeldRequests::default(),
             awaits_cib: !config.stand_alone,
             is_shutting_down: false,
             out: Outputs::new(),
@@ -186,6 +189,9 @@ impl AttributeManager {
         if self.restoration.on_result(call, reply) {
             return self.cluster.connect();
         }
+        if self.held.awaits(call) {
+            return self.release_requests(now);
+        }
         match self.access.on_result(call, rc) {
             Some(Ok((reply_to, request))) => self.execute_request(now, reply_to, request),
             Some(Err(denial)) => self.deny_request(&denial),
@@ -259,7 +265,10 @@ impl AttributeManager {
         if !self.config.stand_alone {
             match self.restoration.take_updates(local) {
                 Some(updates) => self.broadcast_restored(now, updates),
-                None => self.eraser(now).erase_local(&local.name),
+                None => {
+                    let erasure = self.eraser(now).erase_local(&local.name);
+                    self.held.hold_until(erasure);
+                }
             }
             self.query_cib_config(now);
         }
@@ -387,6 +396,7 @@ impl AttributeManager {
         if self.is_shutting_down {
             return;
         }
+        self.release_requests(now);
         self.is_shutting_down = true;
         self.out.log(Level::Info, "Shutting down attribute manager");
         self.server.shut_down(&mut self.out);

@@ -29,9 +29,10 @@ pub(crate) struct Eraser<'a> {
 
 impl Eraser<'_> {
     /// [ATTR-11] Erases what a previous incarnation of the local node has left in the CIB. The DC
-    /// does that when a node leaves, but this node may have rejoined before it could.
-    pub(crate) fn erase_local(&mut self, local_name: &str) {
-        self.erase(&format!("@uname={}", quoted(local_name)), CallOptions::XPATH);
+    /// does that when a node leaves, but this node may have rejoined before it could. Returns the ID
+    /// of the call.
+    pub(crate) fn erase_local(&mut self, local_name: &str) -> Option<i32> {
+        self.erase(&format!("@uname={}", quoted(local_name)), CallOptions::XPATH)
     }
 
     /// Erases the attributes of a node after a `peer-remove` request.
@@ -71,16 +72,16 @@ impl Eraser<'_> {
 
     fn erase_as_writer(&mut self, predicate: &str) {
         if self.cib.feature_set().has_erasing_writer() && self.is_writer {
-            self.erase(predicate, CallOptions::XPATH.union(CallOptions::MULTIPLE));
+            // The result is not needed: a node that returns erases its old attributes itself.
+            let _ = self.erase(predicate, CallOptions::XPATH.union(CallOptions::MULTIPLE));
         }
     }
 
     /// Deletes the attributes of the nodes whose `node_state` matches an XPath predicate.
-    fn erase(&mut self, predicate: &str, options: CallOptions) {
+    fn erase(&mut self, predicate: &str, options: CallOptions) -> Option<i32> {
         let path = format!("//node_state[{predicate}]/transient_attributes");
         let call = Call { section: Some(&path), options, ..Call::new(Operation::Delete) };
-        // The result is not needed: a node that returns erases its old attributes itself.
-        let _ = self.cib.call(self.now, call);
+        self.cib.call(self.now, call)
     }
 }
 

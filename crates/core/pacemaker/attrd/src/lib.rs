@@ -48,6 +48,7 @@ mod dampening;
 mod election;
 mod erase;
 mod failures;
+mod held_requests;
 mod increment;
 mod message;
 mod outputs;

@@ -14,11 +14,23 @@ use crate::sync_points::{ReplyTo, SyncPoint};
 use crate::update::{UpdateKind, is_restricted};
 
 impl AttributeManager {
-    /// Executes a client's request, after an access check if it needs one [ATTR-18].
     pub(super) fn on_client_frame(&mut self, now: Now, conn: Conn, frame: &Frame) {
-        let Some((reply_to, mut request)) = self.server.decode(&mut self.out, conn, frame) else {
+        let Some((reply_to, request)) = self.server.decode(&mut self.out, conn, frame) else {
             return;
         };
+        for (reply_to, request) in self.held.push(reply_to, request) {
+            self.check_request(now, reply_to, request);
+        }
+    }
+
+    pub(super) fn release_requests(&mut self, now: Now) {
+        for (reply_to, request) in self.held.release() {
+            self.check_request(now, reply_to, request);
+        }
+    }
+
+    /// Executes a client's request, after an access check if it needs one [ATTR-18].
+    fn check_request(&mut self, now: Now, reply_to: ReplyTo, mut request: Message) {
         if self.config.stand_alone || !is_restricted(access::user_of(&request)) {
             return self.execute_request(now, reply_to, request);
         }

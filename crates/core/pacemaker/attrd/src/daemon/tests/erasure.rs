@@ -97,3 +97,22 @@ fn the_next_writer_deletes_what_was_restored_without_a_writer() {
     world.settle();
     assert_eq!(world.in_cib(0).len(), 0);
 }
+
+/// [ATTR-11]
+#[test]
+fn an_update_waits_until_the_old_attributes_of_its_node_are_erased() {
+    let mut world = World::new(2);
+    world.crash(2);
+    world.settle();
+    world.is_cib_stalled = true;
+    world.start(2);
+    world.is_cib_stalled = false;
+    world.request(2, r#"<x task="update" attr_name="early" attr_value="1"/>"#);
+    world.deliver_all();
+    assert_eq!(world.value(1, "early", 2), None);
+    // The stalled call ends with its timeout.
+    world.advance(121_000);
+    world.settle();
+    assert_eq!(world.value(1, "early", 2), Some("1"));
+    assert_eq!(world.in_cib(0).len(), 1);
+}
