@@ -11,7 +11,7 @@ use super::demotion::is_already_satisfied;
 use super::flags::action_flags;
 use super::migration::has_guest_left;
 use super::{ChangedEnds, Orderer};
-use crate::common::resources::is_blocked;
+use crate::common::resources::{is_blocked, member_task};
 
 const OPTIONAL: ActionFlags = ActionFlags::OPTIONAL;
 
@@ -73,14 +73,10 @@ impl Orderer<'_> {
         let related = self.cluster.actions[then].before[position];
         let original = related.action;
         // Finding a group's node reads all its members, and only these cases use the nodes.
-        let is_clone = |action: ActionIdx| {
-            self.cluster.actions[action]
-                .rsc
-                .is_some_and(|rsc| self.cluster[rsc].kind() == ResourceKind::Clone)
-        };
+        let kind_of = |action| self.cluster.actions[action].rsc.map(|rsc| self.cluster[rsc].kind());
         let needs_nodes = related.relation.contains(OrderingFlags::IF_ON_SAME_NODE)
-            || is_clone(original)
-            || is_clone(then);
+            || matches!(kind_of(original), Some(ResourceKind::Clone | ResourceKind::Bundle))
+            || kind_of(then) == Some(ResourceKind::Clone);
         let [first_node, then_node] = [original, then]
             .map(|action| if needs_nodes { self.node_for_order(action) } else { None });
         if related.relation.contains(OrderingFlags::IF_ON_SAME_NODE)
@@ -186,7 +182,16 @@ impl Orderer<'_> {
             return self.cluster.actions[action].flags;
         };
         let flags = action_flags(self.cluster, self.tallies, rsc, action, None);
-        if node.is_none() || self.cluster[rsc].kind() != ResourceKind::Clone {
+        let is_judged_by_node = match self.cluster[rsc].kind() {
+            ResourceKind::Clone => true,
+            // [SCHED-117] The start of one container does not restart the dependents on other hosts.
+            ResourceKind::Bundle => {
+                self.cluster.verdict.is_planned
+                    && member_task(&self.cluster.actions[action].task, true) == Task::Start
+            }
+            ResourceKind::Primitive | ResourceKind::Group => false,
+        };
+        if node.is_none() || !is_judged_by_node {
             return flags;
         }
         let on_node = action_flags(self.cluster, self.tallies, rsc, action, node);

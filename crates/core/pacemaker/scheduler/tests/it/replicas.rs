@@ -175,3 +175,19 @@ fn a_one_way_order_blocks_the_start_of_the_primitive() {
     };
     assert_eq!(has(small, |it| it.starts_with("p:0_start_0")), [true, false]);
 }
+
+/// [SCHED-117]
+#[test]
+fn a_dependent_outlasts_the_restart_of_a_container_on_another_host() {
+    let restarts_app = |last_on_one| {
+        let small = || {
+            let small = without_probes(3).resource(&bundle("podman", 2, 1));
+            let small = with_replica(with_replica(small, 1, last_on_one), 0, ("monitor", 1));
+            let small = small.primitive("app", &[], "").ran(2, "app", "start", 0);
+            small.constraint("<rsc_order id='o' first='db' then='app'/>")
+        };
+        has(small, |it| it == "app_stop_0 three")
+    };
+    assert_eq!(restarts_app(RUNNING), [true, false]);
+    assert_eq!(restarts_app(("monitor", 1)), [true, true]);
+}
