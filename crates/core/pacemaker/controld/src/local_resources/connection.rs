@@ -117,6 +117,11 @@ impl LocalResources {
             self.link.close();
         }
         self.flush_deferred(now, |_| true);
+        // [REM-12] The DC may be waiting for these cancellations.
+        let cancelled = self.active.iter().filter(|(_, it)| it.is_cancelled && it.has_result);
+        for (rsc, call) in Vec::from_iter(cancelled.map(|(key, _)| key.clone())) {
+            self.complete_cancellation(now, rsc, call);
+        }
         self.active.retain(|_, active| !active.has_result);
         self.close_link(now, |_| true);
     }

@@ -403,9 +403,13 @@ impl LocalResources {
     /// Handles the executor's reply to a cancellation. After an error, no result will follow, so
     /// the action is completed as cancelled here.
     pub(crate) fn on_cancel_reply(&mut self, now: Now, rsc: String, call: i32, rc: i32) {
-        if rc == 0 {
-            return;
+        if rc != 0 {
+            self.complete_cancellation(now, rsc, call);
         }
+    }
+
+    /// Completes a recurring action as cancelled, without a result from the executor.
+    pub(crate) fn complete_cancellation(&mut self, now: Now, rsc: String, call: i32) {
         let Some(active) = self.active.get(&(rsc, call)) else { return };
         let mut op = active.op.clone();
         op.status = Some(ExecStatus::Cancelled);

@@ -138,6 +138,27 @@ pub(super) fn skip_unreachable_dependents(cluster: &mut Cluster) {
             {
                 cluster.actions[then].before[idx].relation = OrderingFlags::empty();
                 inherit_inputs(cluster, input.action, then);
+            } else if cluster.verdict.is_planned {
+                skip_unrunnable_fencing(cluster, then, idx);
+            }
+        }
+    }
+}
+
+/// Lets the stop of a clone begin without the fencing of a guest that this partition cannot reach.
+/// The stops and demotions that this fencing would have implied become unrunnable instead.
+fn skip_unrunnable_fencing(cluster: &mut Cluster, then: ActionIdx, input: usize) {
+    let fencing = &cluster.actions[cluster.actions[then].before[input].action];
+    let clone = cluster.actions[then].rsc.filter(|it| has_instances(cluster, *it));
+    let (Some(clone), Some(guest)) = (clone, fencing.node) else { return };
+    if fencing.task != Task::Stonith || fencing.is(RUNNABLE) || !cluster.is_guest(guest) {
+        return;
+    }
+    cluster.actions[then].before[input].relation = OrderingFlags::empty();
+    for rsc in primitives_in_role(cluster, clone, Role::Started) {
+        for task in [Task::Stop, Task::Demote] {
+            for implied in cluster.actions_for(rsc, &task, Some(guest)) {
+                cluster.actions.set_flag(implied, RUNNABLE, false);
             }
         }
     }

@@ -15,21 +15,32 @@ use crate::constraints::{ColocationLists, Colocations, Orderings};
 
 /// [SCHED-67] Makes whatever waits for a demotion wait for the instance's stop, if that demotion has
 /// failed. The instance counts as unpromoted, but may hold the promoted role until it has stopped.
+/// So may the primitive of a lost replica, until its container has stopped.
 pub(super) fn order_after_failed_demotions(cluster: &mut Cluster, orderings: &Orderings) {
     for rsc in primitives(cluster) {
-        if !cluster[rsc].flags.contains(RscFlags::FAILED | RscFlags::DEMOTION_FAILED) {
+        let has_failed = cluster[rsc].flags.contains(RscFlags::FAILED | RscFlags::DEMOTION_FAILED);
+        let Some(stopping) = container_of_lost_promoted(cluster, rsc).or(has_failed.then_some(rsc))
+        else {
             continue;
-        }
+        };
         let is_demotion = |first| lineage(cluster, rsc).any(|it| first == (it, Role::Promoted));
         let waiting = orderings
             .iter()
             .filter(|it| it.is_dependency && resource_and_role(&it.first).is_some_and(is_demotion))
             .filter_map(|it| Some(graph_actions(cluster, it.then.rsc?, it.then.task.as_ref()?)));
         let waiting: Vec<ActionIdx> = waiting.flatten().collect();
-        for stop in graph_actions(cluster, rsc, &Task::Stop) {
+        for stop in graph_actions(cluster, stopping, &Task::Stop) {
             waiting.iter().for_each(|then| order_unless_loop(cluster, stop, *then));
         }
     }
+}
+
+/// The container of a bundle's promoted instance, if that replica is to be fenced.
+fn container_of_lost_promoted(cluster: &Cluster, rsc: RscIdx) -> Option<RscIdx> {
+    let is_promoted = cluster[rsc].role == Role::Promoted && cluster.is_bundled(rsc);
+    let guest =
+        cluster[rsc].running_on.first().filter(|it| is_promoted && cluster[**it].unclean)?;
+    cluster.guest_container(*guest)
 }
 
 /// [SCHED-109] Makes a prerequisite that lacks its role wait until its dependents have left theirs.

@@ -195,6 +195,18 @@ fn a_cancel_on_an_unconnected_node_succeeds_and_deletes_the_entry() {
 }
 
 #[test]
+fn a_pending_cancel_is_confirmed_when_the_connection_is_lost() {
+    let mut kit = monitored();
+    begin(&mut kit, "monitor", "CRM_meta_interval='10000'");
+    complete(&mut kit, "monitor", 10_000);
+    on_far(&mut kit, "cancel", "CRM_meta_operation='monitor' CRM_meta_interval='10000'");
+    let deletions = |kit: &Kit| kit.count("cib_shm", &["cib_delete", "web_monitor_10000"]);
+    let before = deletions(&kit);
+    kit.disconnect("remote");
+    assert_eq!(deletions(&kit), before + 1);
+}
+
+#[test]
 fn a_lost_or_frozen_node_fails_the_monitor() {
     let faults: [fn(&mut Kit); 5] = [
         |kit| kit.event("stonith-ng", &notice("FAR", 0).replace("_fence", "_disconnect")),

@@ -11,6 +11,8 @@ fn the_guarantees_hold_with_bundles() {
         (200, "[SCHED-117] the primitive restarts in all containers"),
         (371, "[SCHED-118] a probe finds a container whose primitive has a dependent"),
         (767, "[SCHED-119] a replica is recovered without fencing"),
+        (5033, "[SCHED-19] a partition without quorum cannot fence a replica on a remote node"),
+        (5443, "[SCHED-67] the promoted replica hangs while its prerequisite must stop"),
         (1259, "[SCHED-82] a clone is colocated with a bundle"),
     ] {
         let case = draw::bundles_case(seed, draw::node_count(seed));
