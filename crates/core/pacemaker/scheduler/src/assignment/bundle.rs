@@ -4,7 +4,7 @@
 use pcmk_types::score::INFINITY;
 use sched_model::resource::Replica;
 use sched_model::sort::merge_sort;
-use sched_model::{LocationKind, NodeIdx, ResourceKind, Role, RscFlags, RscIdx};
+use sched_model::{Cluster, LocationKind, NodeIdx, ResourceKind, Role, RscFlags, RscIdx};
 
 use super::Assigner;
 use crate::causes;
@@ -130,13 +130,23 @@ impl Assigner<'_> {
             && self.cluster[dependent].is(RscFlags::UNASSIGNED);
         let considers_all =
             self.cluster.verdict.is_planned && (chooses_node || colocation.score <= -INFINITY);
+        let replicas = replicas(self.cluster, bundle);
+        let has_role = |cluster: &Cluster, replica: &Replica| {
+            let is_promoted = |child: RscIdx| cluster[child].next_role >= Role::Promoted;
+            !needs_role || replica.child.is_some_and(is_promoted) == needs_promoted
+        };
         if self.cluster[colocation.dependent].kind() > ResourceKind::Group && !considers_all {
-            if let Some(container) = self.compatible_container(dependent, bundle) {
+            let suits = |container: &RscIdx| {
+                !(self.cluster.verdict.is_planned && mandatory)
+                    || replicas
+                        .iter()
+                        .any(|it| it.container == *container && has_role(self.cluster, it))
+            };
+            if let Some(container) = self.compatible_container(dependent, bundle).filter(suits) {
                 return self.apply_colocation(dependent, container, index);
             }
             return if mandatory { self.deny_unpaired(dependent, index) } else { 0 };
         }
-        let replicas = replicas(self.cluster, bundle);
         if !mandatory {
             let containers: Vec<_> = replicas.iter().map(|replica| replica.container).collect();
             return self.colocate_with_each(dependent, &containers, index);
@@ -149,10 +159,7 @@ impl Assigner<'_> {
                 let is_empty = |child: RscIdx| self.cluster[child].assigned.is_none();
                 !(self.cluster.verdict.is_planned && replica.child.is_some_and(is_empty))
             })
-            .filter(|replica| {
-                let is_promoted = |child: RscIdx| self.cluster[child].next_role >= Role::Promoted;
-                !needs_role || replica.child.is_some_and(is_promoted) == needs_promoted
-            })
+            .filter(|replica| has_role(self.cluster, replica))
             .filter_map(|replica| self.cluster.location(replica.container, LocationKind::Assigned))
             .map(|node| (node, 0))
             .collect();
