@@ -86,6 +86,8 @@ enum Timer {
     UnitDeadline(OpId),
     /// An action has waited too long for the connection to the fencer.
     FencerDeadline(OpId),
+    /// An action that a stop waits for has had no reply from the fencer within its timeout.
+    FencerCallLimit(OpId),
     /// The next attempt to connect to the fencer is due.
     FencerRetry,
     /// The wait for running alerts at shutdown has timed out.
@@ -286,6 +288,7 @@ impl Executor {
             Timer::UnitPoll(op) => self.on_unit_poll_timer(now, op),
             Timer::UnitDeadline(op) => self.on_unit_timeout(now, op),
             Timer::FencerDeadline(id) => self.on_fencer_deadline(now, id),
+            Timer::FencerCallLimit(id) => self.abandon_fencer_call(now, id),
             Timer::FencerRetry => self.retry_fencer_connection(),
             Timer::AlertDrain => self.abandon_alerts(now),
         }

@@ -71,8 +71,8 @@ impl Executor {
             self.out.push(Output::Kill(*child));
         }
         self.abandon_fencer_wait(now, id);
-        // A call to the fencer or to systemd cannot be withdrawn, so the action waits for its
-        // reply.
+        self.abandon_fencer_call(now, id);
+        // A call to systemd cannot be withdrawn, so the action waits for its reply.
     }
 
     /// Cancels the recurring actions of a resource: those of `client`, or with `None` all of them.

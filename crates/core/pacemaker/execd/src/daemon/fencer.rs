@@ -167,6 +167,28 @@ impl Executor {
         self.abandon_fencer_wait(now, id);
     }
 
+    /// [EXE-12] Lets a device's running action end with its timeout, because a stop waits for it. The
+    /// fencer does not count the time for which its monitor is queued behind a fencing.
+    pub(super) fn limit_fencer_call(&mut self, now: Now, device: &str) {
+        let is_own = |id: &&OpId| self.running_ops.get(device) == Some(id);
+        let Some(id) = self.fencer.pending_calls.values().find(is_own).copied() else { return };
+        let Some(op) = self.ops.get(&id) else { return };
+        let timeout = Duration::from_millis(op.timeout_ms.try_into().unwrap_or(0));
+        self.arm(op.started_at.unwrap_or(now.mono) + timeout, Timer::FencerCallLimit(id));
+    }
+
+    /// Ends an action if it is waiting for the result of a monitor. The fencer's reply is then ignored.
+    pub(super) fn abandon_fencer_call(&mut self, now: Now, id: OpId) {
+        if self.fencer.pending_calls.extract_if(.., |_, other| *other == id).count() > 0 {
+            let reason = "Fencer did not monitor the device in time";
+            let outcome = match self.ops.get(&id) {
+                Some(op) if op.cancelled => Outcome::done(ocf::OK),
+                _ => Outcome::failed(ocf::UNKNOWN_ERROR, ExecStatus::Timeout, reason),
+            };
+            self.complete_device_action(now, id, outcome);
+        }
+    }
+
     /// Fails an action if it is waiting for the connection.
     pub(super) fn abandon_fencer_wait(&mut self, now: Now, id: OpId) {
         if self.fencer.waiting.contains(&id) {
@@ -379,6 +401,7 @@ impl Executor {
 
     /// Completes an action with the fencer's result, and updates the state that probes report.
     fn complete_device_action(&mut self, now: Now, id: OpId, result: Outcome) {
+        self.disarm(Timer::FencerCallLimit(id));
         let Some(op) = self.ops.get(&id) else { return };
         let (name, action) = (op.rsc.clone(), op.action.to_lowercase());
         let outcome = to_action_result(&action, result);

@@ -23,6 +23,7 @@ impl Executor {
         }
         if op.action.eq_ignore_case(&Task::Stop) {
             self.cancel_recurring(now, &op.rsc.clone(), None);
+            self.limit_fencer_call(now, &op.rsc);
         }
         self.next_op += 1;
         let id = OpId(self.next_op);

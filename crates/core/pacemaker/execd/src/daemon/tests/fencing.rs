@@ -108,13 +108,12 @@ fn a_device_is_registered_watched_and_removed() {
     bench.advance(10_000);
     assert_eq!(bench.fencer_requests().len(), 1, "it comes again");
     bench.exec("f", "stop", 0);
-    bench.results();
-    assert_eq!(bench.fencer_requests().len(), 0, "the fencer's answer is waited for");
+    assert_eq!(bench.results(), [format!("monitor {call} 0/1 0")]);
     bench.send_fencer_event(
         conn,
         "<st-reply t='stonith-ng' st_callid='4' rc-code='0' op-status='0'/>",
     );
-    assert_eq!(bench.results(), [format!("monitor {call} 0/1 0")]);
+    assert_eq!(bench.results(), [""; 0], "the late reply is ignored");
     let (_, number, text) = bench.fencer_requests().remove(0);
     assert!(text.contains("st_op=\"st_device_remove\""));
     bench.send_fencer_response(conn, number, "<st-reply rc-code='0' op-status='0'/>");
@@ -151,10 +150,10 @@ fn losing_the_fencer_fails_pending_device_actions() {
     let conn = bench.start_device();
     let running = bench.exec("f", "monitor", 10_000);
     let waiting = bench.exec("f", "stop", 0);
-    // The stop has cancelled the monitor, whose reply never arrives.
+    // The stop has cancelled the monitor, and its own reply never arrives.
     bench.input(Input::Closed { conn, why: "gone".into() });
     let results = bench.results();
-    assert!(results.contains(&format!("monitor {running} 1/1 0")), "{results:?}");
+    assert!(results.contains(&format!("monitor {running} 0/1 0")), "{results:?}");
     assert!(results.contains(&format!("stop {waiting} 1/4 0")), "{results:?}");
     bench.exec("f", "monitor", 0);
     assert!(bench.results()[0].ends_with("1/4 0"), "the device's state is unknown");
@@ -221,4 +220,29 @@ fn a_request_above_the_ipc_limit_fails_only_its_action() {
     assert!(!bench.outputs.iter().any(|output| matches!(output, Output::Close { .. })));
     bench.exec("f", "monitor", 10_000);
     assert!(matches!(&bench.fencer_requests()[..], [(to, ..)] if *to == conn));
+}
+
+/// [EXE-12] The fencer does not answer a monitor while the device is busy with a fencing.
+#[test]
+fn a_stop_does_not_wait_for_a_busy_device() {
+    for (action, interval_ms, wait_ms) in [("monitor", 10_000, 0), ("start", 0, 20_000)] {
+        let mut bench = Bench::new();
+        let conn = bench.start_device();
+        bench.exec("f", action, interval_ms);
+        if action == "start" {
+            let (_, number, _) = bench.fencer_requests().remove(0);
+            bench.send_fencer_response(conn, number, "<st-reply rc-code='0' op-status='0'/>");
+        }
+        let has_sent = |bench: &mut Bench, command: &str| {
+            bench.fencer_requests().iter().any(|(_, _, text)| text.contains(command))
+        };
+        assert!(has_sent(&mut bench, "st_execute"));
+        bench.exec("f", "stop", 0);
+        if wait_ms > 0 {
+            assert!(!has_sent(&mut bench, "st_device_remove"));
+            bench.advance(wait_ms);
+        }
+        assert!(has_sent(&mut bench, "st_device_remove"), "{action}");
+        assert_eq!(bench.results().len(), 1);
+    }
 }
