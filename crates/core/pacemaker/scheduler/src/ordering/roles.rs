@@ -1,9 +1,10 @@
 //! Queries about the roles that resources keep, gain and lose in a transition.
 
 use pcmk_types::Task;
-use sched_model::{ActionFlags, ActionIdx, Cluster, NodeIdx, ResourceKind, Role, RscIdx};
+use sched_model::{ActionFlags, ActionIdx, Cluster, NodeIdx, ResourceKind, Role, RscFlags, RscIdx};
 
-use crate::common::resources::{instances_of, service_of};
+use super::flags::task_of_instance;
+use crate::common::resources::{instances_of, member_task, service_of};
 use crate::constraints::Endpoint;
 
 const OPTIONAL: ActionFlags = ActionFlags::OPTIONAL;
@@ -114,4 +115,29 @@ pub(super) fn primitives_in_role(cluster: &Cluster, rsc: RscIdx, role: Role) -> 
         return Vec::from_iter(has_role.then_some(rsc));
     }
     resource.children.iter().flat_map(|child| primitives_in_role(cluster, *child, role)).collect()
+}
+
+/// [SCHED-121] Whether an order is between a dependent that has its role already, and a prerequisite
+/// that has its own in maintenance. The prerequisite's action is unrunnable while its node is offline.
+pub(super) fn is_met_in_maintenance(cluster: &Cluster, first: ActionIdx, then: ActionIdx) -> bool {
+    let holder = |idx: ActionIdx| {
+        let role = match member_task(&task_of_instance(cluster, idx), true) {
+            Task::Start => Role::Started,
+            Task::Promote => Role::Promoted,
+            _ => return None,
+        };
+        Some((service_of(cluster, cluster.actions[idx].rsc?), role))
+    };
+    let ends = cluster.verdict.is_planned.then(|| holder(first).zip(holder(then))).flatten();
+    let Some(((prerequisite, needed), (dependent, role))) = ends else { return false };
+    cluster.any_has(prerequisite, RscFlags::MAINTENANCE)
+        && cluster[dependent].is(RscFlags::MANAGED)
+        && cluster.outermost(prerequisite) != cluster.outermost(dependent)
+        && !cluster[prerequisite].is_remote_connection
+        && !cluster.any_has(prerequisite, RscFlags::FAILED)
+        && has_role(cluster, dependent, role)
+        && has_role(cluster, prerequisite, needed)
+        && primitives_in_role(cluster, prerequisite, needed)
+            .iter()
+            .any(|rsc| cluster[*rsc].is(RscFlags::MAINTENANCE))
 }

@@ -10,6 +10,7 @@ use sched_model::{
 use super::demotion::is_already_satisfied;
 use super::flags::action_flags;
 use super::migration::has_guest_left;
+use super::roles::is_met_in_maintenance;
 use super::{ChangedEnds, Orderer};
 use crate::common::resources::{is_blocked, member_task};
 
@@ -414,6 +415,7 @@ impl Orderer<'_> {
             && filter.contains(RUNNABLE)
             && is(self, then, RUNNABLE)
             && !flags.contains(RUNNABLE)
+            && !is_met_in_maintenance(self.cluster, first, then)
         {
             self.clear_because(then, RUNNABLE, first);
             self.clear_because(then, MIGRATABLE, first);

@@ -1,6 +1,7 @@
 //! Orders that matter only after a failure, during a pending action, or for a repeated action.
 
 use crate::cluster::{TestCluster, entry, primitive};
+use crate::guests::with_fencing;
 use crate::orders::{assert_sequence, is_sequence};
 use crate::planned::{FAR, PLANNED, collective, connection, without_probes};
 use crate::roles::{ban, does, monitored};
@@ -252,4 +253,29 @@ fn an_instance_is_demoted_if_its_prerequisite_is_down_and_cannot_start() {
     assert!(
         does(&planned, "db_demote") && !does(&planned, "db_promote") && !does(&planned, "db_stop")
     );
+}
+
+/// [SCHED-121]
+#[test]
+fn a_dependent_outlasts_the_shutdown_of_its_prerequisites_node_in_maintenance() {
+    let changes = |status, last: Option<(&str, i32)>, other: &str| {
+        let small = with_fencing(TestCluster::of(2))
+            .primitive("db", &[], "")
+            .primitive("other", &[], "")
+            .primitive("app", &[], "")
+            .constraint("<rsc_order id='o' first='db' then='app'/>")
+            .constraint("<rsc_order id='p' first='other' then='app'/>")
+            .ran(0, "db", "start", 0)
+            .ran(1, "other", other, 0)
+            .attribute(0, "maintenance", "true")
+            .state(0, r#"in_ccm="false" crmd="offline" join="down" expected="down""#);
+        let small = last.into_iter().fold(small, |small, (task, rc)| small.ran(1, "app", task, rc));
+        let mut actions = small.status(status).actions();
+        actions.retain(|it| it.starts_with("app_"));
+        actions
+    };
+    assert_eq!(changes("", Some(("start", 0)), "start"), ["app_stop_0 two"]);
+    assert_eq!(changes(PLANNED, Some(("start", 0)), "start"), [""; 0]);
+    assert_eq!(changes(PLANNED, None, "start"), [""; 0]);
+    assert_eq!(changes(PLANNED, Some(("start", 0)), "stop"), ["app_start_0 two", "app_stop_0 two"]);
 }
