@@ -30,7 +30,11 @@ impl Cluster {
     /// Whether a guest's connection has failed on a host, and has not been started there since. Its
     /// stop is then the first step of the guest's recovery.
     fn has_ended_in_failure(&self, guest: NodeIdx, host: NodeIdx) -> bool {
-        let histories = self.histories.for_resource(&self[host].name, &self[guest].name);
+        // Any cluster node can have the connection of a container that runs on a remote node.
+        let may_connect = |node: &&NodeIdx| **node == host || self[host].is_remote();
+        let nodes = self.node_order.iter().filter(may_connect);
+        let histories = nodes
+            .flat_map(|node| self.histories.for_resource(&self[*node].name, &self[guest].name));
         let mut entries = histories.flat_map(RscHistory::entries).map(|it| &self.histories[it]);
         entries.any(|it| it.is_last_failure && !it.is_probe() && !it.is_restarted())
     }

@@ -14,6 +14,7 @@ fn the_guarantees_hold_with_bundles() {
         (5033, "[SCHED-19] a partition without quorum cannot fence a replica on a remote node"),
         (5443, "[SCHED-67] the promoted replica hangs while its prerequisite must stop"),
         (5663, "[SCHED-82] a promotion is colocated with a replica that cannot be promoted"),
+        (7167, "[SCHED-106] the recovery of a container on a remote node is aborted"),
         (1259, "[SCHED-82] a clone is colocated with a bundle"),
     ] {
         let case = draw::bundles_case(seed, draw::node_count(seed));
