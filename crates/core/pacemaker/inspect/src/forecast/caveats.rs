@@ -33,6 +33,7 @@ impl Caveats<'_> {
             errors.difference(&known).map(|it| format!("The scheduler would report: {it}.")),
         );
         self.warn_of_nodes(&mut all);
+        self.warn_of_unprobed_guests(&mut all);
         self.warn_of_resources(&mut all);
         all
     }
@@ -86,15 +87,6 @@ impl Caveats<'_> {
                 ));
             }
         }
-        let unprobed = present.node_order.iter().filter(|it| present.is_unprobed_guest(**it));
-        let unprobed = BTreeSet::from_iter(unprobed.map(|it| &*present[*it].name));
-        if !unprobed.is_empty() {
-            all.push(format!(
-                "These guests are running, but have not been probed: {}. The forecast takes their \
-                 resources for stopped. The cluster would keep any that it finds, and their dependents.",
-                list(unprobed)
-            ));
-        }
         if !request.fail.is_empty() && !end.options.fencing_enabled {
             all.push("Fencing is disabled, so a node that is only cut off would keep running its resources too.".into());
         }
@@ -126,6 +118,19 @@ impl Caveats<'_> {
             all.push(format!(
                 "With this configuration, no device could fence {}.",
                 list(&self.exposed)
+            ));
+        }
+    }
+
+    fn warn_of_unprobed_guests(&self, all: &mut Vec<String>) {
+        let present = self.present;
+        let unprobed = present.node_order.iter().filter(|it| present.is_unprobed_guest(**it));
+        let unprobed = BTreeSet::from_iter(unprobed.map(|it| &*present[*it].name));
+        if !unprobed.is_empty() {
+            all.push(format!(
+                "These guests are running, but have not been probed: {}. The forecast takes their \
+                 resources for stopped. The cluster would keep any that it finds, and their dependents.",
+                list(unprobed)
             ));
         }
     }

@@ -6,7 +6,7 @@ use sansio::observe::Node;
 
 use super::{Driver, Timer};
 use crate::stacks::whole::REMOTED;
-use crate::stacks::whole::generated::case::ContainerFault;
+use crate::stacks::whole::generated::case::{ContainerFault, Which};
 use crate::stacks::whole::generated::config::{MILLI, Role};
 use crate::stacks::whole::generated::replica::Replica;
 use crate::stacks::whole::generated::truth::Failure;
@@ -16,8 +16,9 @@ const TEARDOWN_NS: u64 = 20 * MILLI;
 
 impl Driver {
     /// Applies a fault to the container that has the primitive's highest role.
-    pub(super) fn disturb_container(&mut self, rsc: &str, fault: ContainerFault) -> Option<()> {
-        let (host, instance) = self.truth.instances_of(rsc).max_by_key(|(_, it)| it.held)?;
+    pub(super) fn disturb_container(&mut self, which: &Which, fault: ContainerFault) -> Option<()> {
+        let rsc = self.primitive(which)?;
+        let (host, instance) = self.truth.instances_of(&rsc).max_by_key(|(_, it)| it.held)?;
         let replica = instance.replica?;
         self.narrate(host, format_args!("the fault hits {} on {host}", replica.container()));
         self.world.counters.count("fault: container");

@@ -55,18 +55,11 @@ impl Driver {
             Action::FalseAlarm(which) => {
                 self.agents.false_alarms.insert(self.primitive(which)?);
             }
-            Action::ExpectNoStop => {
-                self.truth.expects_no_stop = check::is_stable(&self.truth);
-                self.truth
-                    .expects_no_stop
-                    .then(|| self.world.counters.count("checked: routine work"))?;
-            }
+            Action::ExpectNoStop => self.expect_no_stop()?,
             Action::FailNext(which, verb, code) => {
                 self.agents.armed.insert((self.primitive(which)?, *verb), *code);
             }
-            Action::Container(which, fault) => {
-                self.disturb_container(&self.primitive(which)?, *fault)?
-            }
+            Action::Container(which, fault) => self.disturb_container(which, *fault)?,
             Action::RaiseScores(target) => self.agents.preferred = Some(self.node(target)?),
             Action::Repair => self.repair(),
             Action::Run(target, software) => self.set_software(self.node(target)?, *software),
@@ -93,6 +86,11 @@ impl Driver {
             }
         }
         Some(())
+    }
+
+    fn expect_no_stop(&mut self) -> Option<()> {
+        self.truth.expects_no_stop = check::is_stable(&self.truth);
+        self.truth.expects_no_stop.then(|| self.world.counters.count("checked: routine work"))
     }
 
     pub(super) fn node(&self, target: &Target) -> Option<Node> {
