@@ -49,6 +49,25 @@ struct WhyReport {
     unanswered: BTreeMap<String, String>,
 }
 
+/// The latest event of a subject.
+struct LastChange {
+    change: Source,
+    /// Whether a transition has caused it.
+    is_scheduled: bool,
+    is_fencing: bool,
+}
+
+impl LastChange {
+    /// Chooses among the fencings, each with whether the DC requested it, and the CIB's last event.
+    fn of(fenced: impl Iterator<Item = (Source, bool)>, recorded: Option<Source>) -> Option<Self> {
+        let fenced =
+            fenced.map(|(change, is_scheduled)| Self { change, is_scheduled, is_fencing: true });
+        let recorded =
+            recorded.map(|change| Self { change, is_scheduled: true, is_fencing: false });
+        fenced.chain(recorded).max_by_key(|it| it.change.time)
+    }
+}
+
 pub(crate) fn run(args: &Args) -> Result<(), InspectError> {
     let mut report = WhyReport {
         subject: args.subject.clone(),
@@ -133,11 +152,10 @@ impl WhyReport {
         if is_certain == Some(false) {
             return if reads_past { self.add_past(None, Some(timeout)).map(drop) } else { Ok(()) };
         }
-        let recorded_time = recorded.as_ref().map(|change| change.time);
-        let changes = fenced
-            .map(|entry| (entry.into(), entry.client.starts_with("pacemaker-controld")))
-            .chain(recorded.map(|change| (change, true)));
-        let Some((change, is_scheduled)) = changes.max_by_key(|(change, _)| change.time) else {
+        let fenced = fenced.map(|it| (it.into(), it.client.starts_with("pacemaker-controld")));
+        let Some(LastChange { change, is_scheduled, is_fencing }) =
+            LastChange::of(fenced, recorded)
+        else {
             return Ok(());
         };
         if is_scheduled && reads_past {
@@ -154,7 +172,7 @@ impl WhyReport {
         } else {
             self.has_unread_past = is_scheduled;
         }
-        self.is_last_fencing = recorded_time != Some(change.time);
+        self.is_last_fencing = is_fencing;
         self.last_change = Some(change);
         Ok(())
     }
@@ -237,4 +255,26 @@ fn has_planned(decision: &Decision, change: &Source) -> bool {
     let mut actions = decision.answers.iter().flat_map(|answer| &answer.actions);
     // A fencing has no entry in the CIB.
     change.id.is_none() || actions.any(|action| ends(&action.name) == ends(&change.text))
+}
+
+#[cfg(test)]
+mod tests {
+    use inspect::diagnosis::SourceKind;
+
+    use super::*;
+
+    #[test]
+    fn only_a_fencing_that_is_later_than_the_recorded_change_is_the_last_event() {
+        let at = |time| Source {
+            kind: SourceKind::Event,
+            id: None,
+            text: String::new(),
+            line: None,
+            time: Some(time),
+        };
+        let is_fencing = |recorded: Option<i64>| {
+            LastChange::of([(at(5), false)].into_iter(), recorded.map(at)).unwrap().is_fencing
+        };
+        assert_eq!([None, Some(4), Some(5), Some(6)].map(is_fencing), [true, true, false, false]);
+    }
 }

@@ -42,6 +42,7 @@ impl Doubts {
         let unreachable = unreachable::find(cib, unpack_options, &unseen);
         verdict.unreachable = &unreachable.assumed_empty | &unreachable.to_fence;
         verdict.unseen.clone_from(&unseen);
+        verdict.holds.extend(crate::unseen::holds(cib, unpack_options, &unseen));
         permitted.update_active(cib.root(), notable);
         let mut probed_despite_ban = BTreeMap::new();
         let mut banned_from = |node: &str| {

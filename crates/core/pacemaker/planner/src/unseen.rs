@@ -2,9 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use cib_status::{NodeState, nodes};
-use ha_xml::NodeRef;
+use cib_status::{Held, Hold, NodeState, Selection, nodes};
+use ha_xml::{Document, NodeRef};
 use sansio::mutant;
+use sched_model::{Cluster, UnpackOptions};
 
 use crate::status::connections;
 
@@ -34,6 +35,31 @@ impl UnseenRemotes {
         self.configured = Some(configured);
         &unseen - &self.added
     }
+}
+
+/// [PLAN-17] Holds the fencing of the `unseen` nodes while all online nodes are in maintenance. No
+/// resource can start until that ends, so none needs the fencing.
+pub(crate) fn holds(
+    cib: &Document,
+    unpack_options: UnpackOptions,
+    unseen: &BTreeSet<String>,
+) -> Vec<Hold> {
+    let is_maintenance = |it: NodeRef<'_>| it.attr("name") == Some("maintenance");
+    let has_no_host = |cluster: Cluster| {
+        let mut online = cluster.nodes.iter().filter(|node| node.online).peekable();
+        online.peek().is_some() && online.all(|node| node.maintenance)
+    };
+    let applies = !unseen.is_empty()
+        && cib.root().descendants().any(is_maintenance)
+        && Cluster::unpack_with_options(cib, unpack_options).is_ok_and(has_no_host);
+    let hold = |node: &String| Hold {
+        held: Held::Fencing,
+        resources: Selection::Only(BTreeSet::new()),
+        node: node.clone(),
+        reason: "no node can connect to it while all are in maintenance".to_owned(),
+        remedy: "End the maintenance of a cluster node.".to_owned(),
+    };
+    unseen.iter().filter(|_| applies).map(hold).collect()
 }
 
 /// Whether a remote node was connected or fenced since the cluster started. Only those two events

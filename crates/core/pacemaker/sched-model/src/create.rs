@@ -330,7 +330,7 @@ impl Cluster {
     ) -> ActionIdx {
         let op: Arc<str> = op.map_or_else(|| Arc::clone(&self.options.fence_action), Arc::from);
         let name = Arc::clone(&self[node].name);
-        let key = format!("stonith-{name}-{op}");
+        let key = fencing_key(&name, &op);
         let mut optional = optional;
         let action = match self.actions.singleton(&key) {
             Some(existing) => existing,
@@ -360,6 +360,11 @@ impl Cluster {
             self.actions[action].set_reason(Some(reason), false);
         }
         action
+    }
+
+    /// A node's fencing with the configured action, if [`Self::fence_op`] has created it.
+    pub fn fencing_of(&self, node: NodeIdx) -> Option<ActionIdx> {
+        self.actions.singleton(&fencing_key(&self[node].name, &self.options.fence_action))
     }
 
     /// The `priority-fencing-delay` for a node, in seconds. It applies to an offline cluster node
@@ -485,4 +490,8 @@ impl Cluster {
     pub fn is_collective(&self, rsc: RscIdx) -> bool {
         self[rsc].kind() > ResourceKind::Primitive
     }
+}
+
+fn fencing_key(node: &str, action: &str) -> String {
+    format!("stonith-{node}-{action}")
 }

@@ -8,6 +8,8 @@ use sched_model::reasons::Cause;
 use sched_model::role::{Discovery, MultiplyActive};
 use sched_model::{Cluster, NodeIdx, Role, RscFlags, RscIdx};
 
+use crate::assignment::found_promotions::is_score_presumed;
+use crate::common::nodes::fencing_hold;
 use crate::common::resources::{lineage, parent_entry};
 use crate::constraints::{ColocationIdx, Colocations, Location, Locations};
 
@@ -95,7 +97,8 @@ pub(crate) fn capacity(cluster: &Cluster, rsc: RscIdx, node: NodeIdx, needed: &C
 }
 
 pub(crate) fn promotion(cluster: &Cluster, instance: RscIdx) -> Cause {
-    let text = format!("the promotion score of {}", cluster[instance].id);
+    let kind = if is_score_presumed(cluster, instance) { "presumed " } else { "" };
+    let text = format!("the {kind}promotion score of {}", cluster[instance].id);
     Cause::new("promotion", text).with_resource_origin(cluster, instance)
 }
 
@@ -244,7 +247,11 @@ pub(crate) fn unavailable(cluster: &Cluster, node: NodeIdx) -> Cause {
     let details = &cluster[node];
     let name = &details.name;
     let run = |command: String| Some(format!("To use {name} again, run `{command}`."));
-    let (state, remedy) = if details.unclean && cluster.can_fence(node) {
+    let hold = fencing_hold(cluster, node).filter(|_| details.unclean && cluster.can_fence(node));
+    let held = hold.map(|it| format!("unclean, and will not be fenced because {}", it.reason));
+    let (state, remedy) = if let Some(held) = &held {
+        (held.as_str(), hold.map(|it| it.remedy.clone()))
+    } else if details.unclean && cluster.can_fence(node) {
         ("unclean and will be fenced", None)
     } else if details.unclean && !cluster.quorate && !details.online {
         // The node may be healthy and have quorum, so the remedy must not touch it.

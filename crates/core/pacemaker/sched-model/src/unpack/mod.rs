@@ -5,6 +5,7 @@ mod claims;
 mod containers;
 mod expiry;
 mod failure;
+mod found;
 mod history_entry;
 mod inactive;
 mod lost_probes;

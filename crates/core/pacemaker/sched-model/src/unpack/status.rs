@@ -200,7 +200,7 @@ impl Cluster {
             let may_run_it = |host: &NodeIdx| {
                 let state = &self[*host];
                 !self.is_guest(*host)
-                    && (state.online || state.pending || state.unclean)
+                    && (state.online || state.pending || state.unclean || self.has_shut_down(*host))
                     && !container.known_on.contains(*host)
             };
             !container.is(RscFlags::MANAGED)

@@ -42,13 +42,6 @@ fn container_stops(cluster: &Cluster, container: RscIdx) -> Vec<ActionIdx> {
     }
 }
 
-/// [SCHED-129] Whether a remote node has not been seen only because all its possible hosts are in
-/// maintenance. No resource can start until that ends, so none needs the fencing.
-fn awaits_end_of_maintenance(cluster: &Cluster, node: NodeIdx) -> bool {
-    cluster.verdict.unseen.contains(&*cluster[node].name)
-        && cluster.nodes.iter().filter(|it| it.online).all(|it| it.maintenance)
-}
-
 impl FencingScheduler<'_> {
     fn schedule_all(&mut self) {
         let have_managed =
@@ -61,9 +54,7 @@ impl FencingScheduler<'_> {
         }
         let mut integrity_lost = false;
         for node in self.cluster.node_order.clone() {
-            if fencing_hold(self.cluster, node).is_some()
-                || awaits_end_of_maintenance(self.cluster, node)
-            {
+            if fencing_hold(self.cluster, node).is_some() {
                 continue;
             }
             if self.cluster.is_guest(node) {

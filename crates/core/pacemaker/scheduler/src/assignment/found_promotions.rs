@@ -1,15 +1,14 @@
 //! [SCHED-128] Instances that were found promoted, and whose agents have yet to set a score.
 
 use pcmk_types::Task;
-use pcmk_types::key::clone_strip;
 use pcmk_types::score::INFINITY;
 use sched_model::{Cluster, Role, RscFlags, RscIdx};
 
 use crate::common::graph_filter::belongs_in_graph;
-use crate::common::resources::primitives;
+use crate::common::resources::{primitives, promotion_attr};
 
 /// The score that replaces the missing one. Only a mandatory constraint outweighs it.
-pub(super) const PRESUMED_SCORE: i32 = INFINITY - 1;
+pub(crate) const PRESUMED_SCORE: i32 = INFINITY - 1;
 
 /// How long the agent's attribute may take to reach the CIB.
 const RECHECK_S: i64 = 2;
@@ -22,19 +21,23 @@ pub(super) fn awaits_score(cluster: &Cluster, rsc: RscIdx) -> bool {
         && resource.role == Role::Promoted
         && resource.is(RscFlags::MANAGED)
         && !resource.is(RscFlags::FAILED);
-    let has_score = |name: &str| {
-        let target = resource.meta("container-attribute-target");
-        cluster.node_attr(node, &format!("master-{name}"), target, false).is_some()
-    };
     let will_be_monitored = || {
         let mut ops = resource.def.ops.iter().filter(|op| op.enabled && op.interval_ms > 0);
         ops.any(|op| cluster.parse_role(op.role.as_deref()) == Role::Promoted)
     };
     is_candidate
-        && ![&*resource.id, clone_strip(&resource.id)].into_iter().any(has_score)
+        && promotion_attr(cluster, rsc, node, false).is_none()
         && cluster.was_only_probed_on(rsc, node)
         && (cluster.is_claimed_on(rsc, node) || will_be_monitored())
         && is_within_promoted_max(cluster, rsc)
+}
+
+/// Whether the promotion score of an instance, which may be a group, includes [`PRESUMED_SCORE`].
+pub(crate) fn is_score_presumed(cluster: &Cluster, instance: RscIdx) -> bool {
+    match &cluster[instance].children[..] {
+        [] => awaits_score(cluster, instance),
+        members => members.iter().any(|it| awaits_score(cluster, *it)),
+    }
 }
 
 /// An instance that is promoted in excess, as after a partition, must not displace the others.

@@ -17,6 +17,7 @@ use super::colocation::same_attr_value;
 use super::found_promotions::{PRESUMED_SCORE, awaits_score};
 use crate::causes;
 use crate::common::nodes::parse_score_or_zero;
+use crate::common::resources::promotion_attr;
 use crate::common::resources::{
     compatible_instance, is_known_in_clone, is_stuck_promoted, node_in_role,
 };
@@ -66,14 +67,6 @@ impl Assigner<'_> {
         (unknown || known) && allowed()
     }
 
-    /// Reads the node attribute in which the agent stores its promotion score.
-    fn promotion_attr(&self, rsc: RscIdx, node: NodeIdx, name: &str) -> Option<&str> {
-        let resource = &self.cluster[rsc];
-        let target = resource.meta("container-attribute-target");
-        let assigned = !resource.is(RscFlags::UNASSIGNED);
-        self.cluster.node_attr(node, &format!("master-{name}"), target, assigned)
-    }
-
     /// An instance's promotion score on a node. That of a group is the sum of its members' scores.
     fn promotion_score(&self, rsc: RscIdx, node: NodeIdx) -> PromotionScore {
         let resource = &self.cluster[rsc];
@@ -92,14 +85,7 @@ impl Assigner<'_> {
         if resource.running_on == [node] && awaits_score(self.cluster, rsc) {
             return PromotionScore { score: PRESUMED_SCORE, is_set: true };
         }
-        let name = resource.history_name.as_deref().unwrap_or(&resource.id);
-        let mut value = self.promotion_attr(rsc, node, name);
-        if value.is_none() && !resource.is(RscFlags::UNIQUE) {
-            let base = clone_strip(&resource.id);
-            if base != &*resource.id {
-                value = self.promotion_attr(rsc, node, base);
-            }
-        }
+        let value = promotion_attr(self.cluster, rsc, node, !resource.is(RscFlags::UNASSIGNED));
         value.map_or_else(PromotionScore::default, |value| PromotionScore {
             score: parse_score_or_zero(self.cluster, value),
             is_set: true,

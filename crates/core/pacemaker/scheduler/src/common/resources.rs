@@ -1,6 +1,7 @@
 //! Queries on groups, clones and bundles, and on their members and instances.
 
 use pcmk_types::Task;
+use pcmk_types::key::clone_strip;
 use sched_model::node_table::AllowedNode;
 use sched_model::resource::{Replica, VariantData};
 use sched_model::{Cluster, LocationKind, NodeIdx, ResourceKind, Role, RscFlags, RscIdx};
@@ -218,4 +219,19 @@ pub(crate) fn is_stuck_promoted(cluster: &Cluster, instance: RscIdx) -> bool {
             cluster[member].is(RscFlags::DEMOTION_FAILED)
                 || is_blocked(cluster, member) && cluster[member].role == Role::Promoted
         })
+}
+
+/// The node attribute in which a primitive's agent stores its promotion score. `is_assigned` selects
+/// a guest's next host instead of its current one.
+pub(crate) fn promotion_attr(
+    cluster: &Cluster,
+    rsc: RscIdx,
+    node: NodeIdx,
+    is_assigned: bool,
+) -> Option<&str> {
+    let resource = &cluster[rsc];
+    let target = resource.meta("container-attribute-target");
+    let value = |id: &str| cluster.node_attr(node, &format!("master-{id}"), target, is_assigned);
+    let base = (!resource.is(RscFlags::UNIQUE)).then(|| clone_strip(&resource.id));
+    value(resource.history_name.as_deref().unwrap_or(&resource.id)).or_else(|| value(base?))
 }

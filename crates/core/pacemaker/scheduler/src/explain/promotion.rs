@@ -6,9 +6,9 @@ use sched_model::reasons::Cause;
 use sched_model::role::NoQuorumPolicy;
 use sched_model::{NodeIdx, Role, RscFlags, RscIdx};
 
+use crate::assignment::found_promotions::{PRESUMED_SCORE, is_score_presumed};
 use crate::causes;
-use crate::common::resources::lineage;
-use crate::common::resources::{is_blocked, is_stuck_promoted};
+use crate::common::resources::{is_blocked, is_stuck_promoted, lineage, promotion_attr};
 use crate::constraints::Colocation;
 use crate::exclusions::promotion_ban;
 use crate::plan::Plan;
@@ -28,7 +28,8 @@ impl Plan {
             if let Some(promote) = self.unrunnable(rsc, &Task::Promote) {
                 return Some(("cannot be promoted", self.blocker(rsc, promote)));
             }
-            if let Some(cause) = self.withheld_switchover(rsc).filter(|_| is_promoted) {
+            let kept = self.withheld_switchover(rsc).or_else(|| self.awaited_score(rsc));
+            if let Some(cause) = kept.filter(|_| is_promoted) {
                 return Some(("will stay promoted", cause));
             }
             let rank = if self.promotion_scores(clone, false).any(|other| other > score) {
@@ -221,13 +222,11 @@ impl Plan {
 
     /// The promotion score that the agent has set. The scheduler counts a missing one as -1.
     fn agent_score(&self, rsc: RscIdx, node: NodeIdx) -> (i32, Cause) {
-        let scores = self.members(self.instance_of(rsc)).into_iter().filter_map(|member| {
-            let member = &self[member];
-            let target = member.meta("container-attribute-target");
-            let names = [member.history_name.as_ref().unwrap_or(&member.id), &member.def.id];
-            let value = |id| self.node_attr(node, &format!("master-{id}"), target, true);
-            names.into_iter().find_map(value).and_then(parse_score)
-        });
+        if let Some(cause) = self.awaited_score(rsc) {
+            return (PRESUMED_SCORE, cause);
+        }
+        let members = self.members(self.instance_of(rsc)).into_iter();
+        let scores = members.filter_map(|it| parse_score(promotion_attr(self, it, node, true)?));
         let score = scores.reduce(i32::saturating_add);
         let text = match score.map(readable_score) {
             Some(score) => {
@@ -238,6 +237,14 @@ impl Plan {
         let lacks_promoted = self.state(self.uber_parent(rsc), false) != Role::Promoted;
         let remedy = lacks_promoted.then(|| CHECK_SCORES.to_owned());
         (score.unwrap_or(-1), Cause { remedy, ..Cause::new("promotion", text) })
+    }
+
+    /// [SCHED-128] The cause, if the score of an instance is only presumed.
+    fn awaited_score(&self, rsc: RscIdx) -> Option<Cause> {
+        let text = "it was found promoted, and its agent has until the end of its first monitor to \
+                    set a promotion score";
+        is_score_presumed(self, self.instance_of(rsc))
+            .then(|| Cause::new("promotion", text.to_owned()))
     }
 
     /// The clone instance that is or contains `rsc`.

@@ -41,8 +41,7 @@ pub(super) fn order_lost_demotions_after_fencing(cluster: &mut Cluster) {
     for rsc in primitives(cluster) {
         let Some(container) = container_of_lost_promoted(cluster, rsc) else { continue };
         for host in cluster[container].running_on.clone() {
-            let key = format!("stonith-{}-{}", cluster[host].name, cluster.options.fence_action);
-            let Some(fencing) = cluster.actions.singleton(&key) else { continue };
+            let Some(fencing) = cluster.fencing_of(host) else { continue };
             for demote in graph_actions(cluster, rsc, &Task::Demote) {
                 order_unless_loop(cluster, fencing, demote);
             }

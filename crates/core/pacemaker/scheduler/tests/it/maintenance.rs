@@ -4,6 +4,7 @@ use crate::cluster::{LOST, TestCluster, entry, primitive};
 use crate::guests::with_fencing;
 use crate::orders::is_sequence;
 use crate::planned::{FAR, PLANNED, collective, without_probes};
+use crate::summaries::text;
 
 const SHUT_DOWN: &str = r#"in_ccm="false" crmd="offline" join="down" expected="down""#;
 const UNSEEN: &str = "<planner unseen='far'/>";
@@ -29,6 +30,28 @@ fn without_fencing_a_resource_that_was_left_running_does_not_start_elsewhere() {
 
 /// [SCHED-121]
 #[test]
+fn a_resource_that_was_left_running_counts_in_a_set_without_require_all() {
+    let order = "<rsc_order id='o'><resource_set id='a' require-all='false' sequential='false'>\
+        <resource_ref id='db'/><resource_ref id='spare'/></resource_set><resource_set id='b'>\
+        <resource_ref id='app'/></resource_set></rsc_order>";
+    let small = |planner| {
+        with_fencing(TestCluster::of(2))
+            .primitive("db", &[], "")
+            .primitive("spare", &[("target-role", "Stopped")], "")
+            .primitive("app", &[], "")
+            .constraint(order)
+            .ran(0, "db", "start", 0)
+            .attribute(0, "maintenance", "true")
+            .state(0, SHUT_DOWN)
+            .status(planner)
+    };
+    let stops = |planner| has(&small(planner).ran(1, "app", "start", 0), "app_stop_0");
+    assert_eq!(["", PLANNED].map(stops), [true, false]);
+    assert!(!has(&small(PLANNED), "app_start_0"));
+}
+
+/// [SCHED-121]
+#[test]
 fn an_instance_that_was_left_running_counts_for_clone_min() {
     let small = |planner| {
         with_fencing(TestCluster::of(2))
@@ -49,7 +72,7 @@ fn an_instance_that_was_left_running_counts_for_clone_min() {
 /// [SCHED-127]
 #[test]
 fn nothing_runs_in_a_guest_whose_unmanaged_machine_was_found_stopped() {
-    let is_running = |probed_nodes| {
+    let is_running = |probed_nodes, has_shut_down| {
         let small = TestCluster::of(2)
             .fencing()
             .option("maintenance-mode", "true")
@@ -60,11 +83,18 @@ fn nothing_runs_in_a_guest_whose_unmanaged_machine_was_found_stopped() {
                  <lrm id='guest'><lrm_resources>{}</lrm_resources></lrm></node_state>{PLANNED}",
                 entry("app", "start", 0)
             ));
+        let small = if has_shut_down { small.state(1, SHUT_DOWN) } else { small };
         let plan =
             (0..probed_nodes).fold(small, |it, node| it.ran(node, "vm", "monitor", 7)).plan();
         !plan[plan.find("app").unwrap()].running_on.is_empty()
     };
-    assert_eq!([1, 2].map(is_running), [true, false]);
+    for has_shut_down in [false, true] {
+        assert_eq!(
+            [1, 2].map(|it| is_running(it, has_shut_down)),
+            [true, false],
+            "{has_shut_down}"
+        );
+    }
 }
 
 /// A probe has found `db` promoted on node one, which has no score. Node two has one.
@@ -93,6 +123,12 @@ fn an_instance_that_was_found_promoted_needs_no_score_until_its_first_monitor() 
     let plan = awaiting().plan();
     assert_eq!(plan.graph().settings.recheck_by, Some(plan.now + 2));
 
+    let explanation = text(&awaiting(), "db:0").join("\n");
+    assert!(
+        explanation.contains("found promoted") && explanation.contains("the presumed promotion"),
+        "{explanation}"
+    );
+
     assert!(is_demoted(awaiting().attribute(0, "master-db", "1")), "its score is known");
     assert!(is_demoted(found_promoted("", "promote").status(PLANNED)), "it is one too many");
     let monitored = "<lrm_rsc_op id='db_monitor_9000' operation='monitor' interval='9000' \
@@ -112,16 +148,6 @@ fn a_dependent_stops_only_after_an_unseen_remote_node_is_connected() {
         .ran(0, "db", "monitor", 7)
         .ran(0, "app", "monitor", 0);
     assert!(is_sequence(&small.status(UNSEEN), &["far_start_0", "app_stop_0"]));
-}
-
-/// [SCHED-129]
-#[test]
-fn an_unseen_remote_node_is_not_fenced_while_all_hosts_are_in_maintenance() {
-    let is_fenced = |attribute| {
-        let small = with_fencing(TestCluster::of(1)).resource(FAR).attribute(0, attribute, "true");
-        has(&small.status(UNSEEN), "stonith-far")
-    };
-    assert_eq!(["standby", "maintenance"].map(is_fenced), [true, false]);
 }
 
 /// [SCHED-121, SCHED-126]

@@ -343,3 +343,19 @@ fn a_dependent_does_not_start_after_containers_that_stay_empty() {
     };
     assert_eq!(has(small, |it| it.starts_with("app_start_0")), [true, false]);
 }
+
+/// [SCHED-117]
+#[test]
+fn a_dependent_stops_before_the_disabled_primitive_of_a_bundle() {
+    let small = || {
+        let disabled = primitive("p", &[("target-role", "Stopped")], "");
+        let resource = bundle("podman", 2, 1).replace(&primitive("p", &[], ""), &disabled);
+        let small = without_probes(2).resource(&resource);
+        let small = with_replica(with_replica(small, 0, RUNNING), 1, RUNNING);
+        let small = small.primitive("app", &[], "").ran(0, "app", "start", 0);
+        small.constraint("<rsc_order id='o' first='db' then='app'/>")
+    };
+    assert_eq!(has(small, |it| it.starts_with("app_stop_0")), [false, true]);
+    assert_eq!(has(small, |it| it.starts_with("db-podman-0_stop_0")), [false, false]);
+    assert!(is_sequence(&small().status(PLANNED), &["app_stop_0", "p_stop_0"]));
+}

@@ -144,3 +144,26 @@ fn a_blocked_shutdown_names_the_resource() {
     let answer = diagnosis.explain(Subject::Node(diagnosis.plan().node_named("n1").unwrap()));
     assert!(answer.answer.contains("because db is blocked on far"), "{}", answer.answer);
 }
+
+/// [PLAN-17]
+#[test]
+fn an_unseen_remote_node_is_not_fenced_while_all_hosts_are_in_maintenance() {
+    let outcome = |attribute: &str| {
+        let cib = format!(
+            "<cib have-quorum='1' crm_feature_set='3.19.6'><configuration><crm_config/><nodes>\
+             <node id='1' uname='n1'><instance_attributes id='i'><nvpair id='a' name='{attribute}' \
+             value='true'/></instance_attributes></node></nodes><resources><primitive id='f' \
+             class='stonith' type='fence_x'/><primitive id='far' class='ocf' provider='pacemaker' \
+             type='remote'/></resources><constraints/></configuration><status><node_state id='1' \
+             uname='n1' in_ccm='true' crmd='online' join='member' expected='member'/></status></cib>"
+        );
+        let diagnosis = diagnose(&Document::parse(cib.as_bytes()).unwrap());
+        let answer = diagnosis.explain(Subject::Node(diagnosis.plan().node_named("far").unwrap()));
+        (diagnosis.plan().node_changes().len(), answer.answer, answer.next_step)
+    };
+    assert_eq!(outcome("standby").0, 1);
+    let (fencings, answer, next_step) = outcome("maintenance");
+    assert_eq!(fencings, 0);
+    assert!(next_step.contains("-N n1 --name maintenance --delete"), "{next_step}");
+    assert!(answer.contains("will not be fenced because no node can connect"), "{answer}");
+}
