@@ -13,7 +13,7 @@ pub fn pending_actions(plan: &Plan) -> Vec<(usize, ActionIdx)> {
     let numbered = actions.latest_first().enumerate().map(|(at, idx)| (actions.len() - at, idx));
     let pending = numbered.filter(|(_, idx)| {
         let action = &actions[*idx];
-        action.is(ActionFlags::RUNNABLE)
+        action.is(ActionFlags::ADDED_TO_GRAPH)
             && !action.is(ActionFlags::OPTIONAL)
             && !action.is(ActionFlags::PSEUDO)
             && !action.task.eq_ignore_case(&Task::Notify)
@@ -73,6 +73,28 @@ mod tests {
              </node_state></status></cib>"
         );
         !busy_resources(Document::parse(cib.as_bytes()).unwrap().root()).is_empty()
+    }
+
+    #[test]
+    fn the_recovery_of_a_resource_in_maintenance_is_not_waited_for() {
+        let pending = |maintenance: bool| {
+            let cib = format!(
+                "<cib have-quorum='1'><configuration><crm_config><cluster_property_set id='o'>\
+                 <nvpair id='f' name='stonith-enabled' value='false'/><nvpair id='m' \
+                 name='maintenance-mode' value='{maintenance}'/></cluster_property_set></crm_config>\
+                 <nodes><node id='1' uname='n1'/></nodes><resources><primitive id='a' class='lsb' \
+                 type='a'/></resources></configuration><status><node_state id='1' uname='n1' \
+                 in_ccm='true' crmd='online' join='member' expected='member'><lrm><lrm_resources>\
+                 <lrm_resource id='a' class='lsb' type='a'><lrm_rsc_op id='a_last_failure_0' \
+                 operation_key='a_monitor_0' operation='monitor' interval='0' call-id='2' rc-code='1' \
+                 op-status='0' transition-key='1:1:7:x'/></lrm_resource></lrm_resources></lrm>\
+                 </node_state></status></cib>"
+            );
+            let cib = Document::parse(cib.as_bytes()).unwrap();
+            let cluster = sched_model::Cluster::unpack(&cib, 100, false);
+            pending_actions(&Plan::make(cluster.unwrap(), Default::default())).len()
+        };
+        assert_eq!([false, true].map(pending), [2, 0]);
     }
 
     #[test]

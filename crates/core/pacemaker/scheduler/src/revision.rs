@@ -14,12 +14,12 @@ use pcmk_types::score::INFINITY;
 use sansio::mutant;
 use sched_model::options::PlacementStrategy;
 use sched_model::{
-    ActionFlags, ActionIdx, Cluster, LocationKind, NodeIdx, OrderingFlags, Role, RscFlags, RscIdx,
+    ActionFlags, ActionIdx, Cluster, NodeIdx, OrderingFlags, Role, RscFlags, RscIdx,
 };
 
-use crate::assignment::interleave::{is_partner, missing_partner};
+use crate::assignment::interleave::{instances_beside, is_partner, missing_partner};
 use crate::common::graph_filter::belongs_in_graph;
-use crate::common::resources::primitives;
+use crate::common::resources::{has_instances, instances_of, primitives, service_of};
 use crate::exclusions::{Bans, BlockedAssignment, Exclusions, Prerequisite, first_primitive};
 use crate::phases;
 use crate::plan::Plan;
@@ -144,11 +144,9 @@ impl Plan {
     /// Whether a prerequisite will have the role that `dependent` needs of it on a node.
     fn provides(&self, (first, role): Prerequisite, dependent: RscIdx, node: NodeIdx) -> bool {
         let is_paired = is_partner(self, &self.constraints.orderings, dependent, first);
-        let serves = |instance: &RscIdx| {
-            self.location(*instance, LocationKind::Assigned) == Some(node)
-                && self.will_have_role(*instance, role)
-        };
-        self.will_have_role(first, role) && (!is_paired || self[first].children.iter().any(serves))
+        let serves = |instance: &RscIdx| self.will_have_role(*instance, role);
+        self.will_have_role(service_of(self, first), role)
+            && (!is_paired || instances_beside(self, first, node).iter().any(serves))
     }
 
     /// Adds what this plan shows to be impossible to the exclusions that it was computed with.
@@ -277,21 +275,27 @@ impl Plan {
         false
     }
 
-    /// The instances of interleaved clones whose partners will not have the required role.
+    /// The instances of interleaved clones and bundles whose partners will not have the required
+    /// role. Each container has an ID of its own, so all of a bundle's are listed for such a node.
     fn without_partner_role(&self) -> Vec<BlockedAssignment> {
-        let clones = self.top_level.iter().filter(|rsc| self[**rsc].as_clone().is_some());
-        let instances = clones.flat_map(|it| self[*it].children.iter().map(|child| (*it, *child)));
-        let blocked = instances.filter_map(|(clone, instance)| {
-            let rsc =
-                Some(first_primitive(self, instance)).filter(|rsc| self.ends_up_stopped(*rsc))?;
-            let node = self[rsc].assigned_node()?;
-            Some((
-                rsc,
-                node,
-                missing_partner(self, &self.constraints.orderings, clone, &Task::Start, node)?,
-            ))
-        });
-        blocked.collect()
+        let mut blocked = Vec::new();
+        for top in self.top_level.iter().copied().filter(|rsc| has_instances(self, *rsc)) {
+            let is_bundle = self[top].as_bundle().is_some();
+            if is_bundle && !self.verdict.is_planned {
+                continue;
+            }
+            let instances = instances_of(self, top);
+            for rsc in instances.iter().map(|it| first_primitive(self, *it)) {
+                let node = self[rsc].assigned_node().filter(|_| self.ends_up_stopped(rsc));
+                let Some(node) = node else { continue };
+                let orderings = &self.constraints.orderings;
+                if let Some(first) = missing_partner(self, orderings, top, &Task::Start, node) {
+                    let affected = if is_bundle { &instances[..] } else { &[rsc] };
+                    blocked.extend(affected.iter().map(|rsc| (*rsc, node, first)));
+                }
+            }
+        }
+        blocked
     }
 
     /// The assigned primitives whose start or promotion is blocked, because a resource that they are

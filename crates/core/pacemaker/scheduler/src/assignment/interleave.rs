@@ -11,7 +11,7 @@ use sched_model::{
 use super::Assigner;
 use crate::common::nodes::preferred_nodes;
 use crate::common::resources::{
-    are_paired, compatible_instance, instance_matches, is_fully_managed,
+    are_paired, compatible_instance, instance_matches, instances_of, is_fully_managed, service_of,
 };
 use crate::constraints::{Colocation, Orderings};
 use crate::exclusions::is_promotion_pinned;
@@ -157,7 +157,7 @@ fn is_beside(cluster: &Cluster, one: NodeIdx, two: NodeIdx) -> bool {
     are_paired(cluster, one, two, LocationKind::Assigned)
 }
 
-/// The clones that an interleaved clone's task needs on the same node, each with the role that it
+/// The clones and bundles that an interleaved one's task needs on the same node, each with the role that it
 /// must have. [SCHED-51] An asymmetric ordering counts only for a new start or promotion: it can
 /// prevent one, but does not affect an instance that has the role already.
 fn partners(
@@ -168,13 +168,17 @@ fn partners(
     has_role: bool,
 ) -> impl Iterator<Item = (RscIdx, Role)> {
     let counts_one_way = cluster.verdict.is_planned && !has_role;
+    let clone = if cluster.verdict.is_planned { cluster.outermost(clone) } else { clone };
+    let is_paired = move |first: RscIdx| match cluster[first].kind() {
+        _ if cluster.outermost(first) == clone => false,
+        ResourceKind::Clone => true,
+        ResourceKind::Bundle => cluster.verdict.is_planned,
+        ResourceKind::Primitive | ResourceKind::Group => false,
+    };
     let is_interleaved = is_true(cluster[clone].meta("interleave"));
     let orders = if is_interleaved { orderings.as_slice() } else { &[] };
     orders.iter().filter_map(move |order| {
-        let first = order
-            .first
-            .rsc
-            .filter(|it| *it != clone && cluster[*it].kind() == ResourceKind::Clone)?;
+        let first = order.first.rsc.filter(|it| is_paired(*it))?;
         let role = match order.first.task.as_ref()? {
             Task::Start | Task::Running => Role::Started,
             Task::Promote | Task::Promoted => Role::Promoted,
@@ -209,16 +213,24 @@ pub(crate) fn missing_partner(
     task: &Task,
     node: NodeIdx,
 ) -> Option<(RscIdx, Role)> {
-    let has_role = cluster[clone].children.iter().any(|instance| {
+    let has_role = instances_of(cluster, clone).iter().any(|instance| {
         cluster[*instance].running_on.contains(&node)
             && (*task != Task::Promote || cluster.state(*instance, true) == Role::Promoted)
     });
     partners(cluster, orderings, clone, task, has_role).find(|&(first, role)| {
-        let serves = |instance: &RscIdx| {
-            let own = cluster.location(*instance, LocationKind::Assigned);
-            own.is_some_and(|it| is_beside(cluster, it, node))
-                && (role != Role::Promoted || cluster.state(*instance, false) == role)
-        };
-        !cluster[first].is(RscFlags::UNASSIGNED) && !cluster[first].children.iter().any(serves)
+        let serves =
+            |instance: &RscIdx| role != Role::Promoted || cluster.state(*instance, false) == role;
+        !cluster[first].is(RscFlags::UNASSIGNED)
+            && !instances_beside(cluster, first, node).iter().any(serves)
     })
+}
+
+/// The instances of a clone, or of a bundle's service, that are assigned to `node` or beside it.
+pub(crate) fn instances_beside(cluster: &Cluster, rsc: RscIdx, node: NodeIdx) -> Vec<RscIdx> {
+    let mut instances = instances_of(cluster, service_of(cluster, rsc));
+    instances.retain(|instance| {
+        let own = cluster.location(*instance, LocationKind::Assigned);
+        own.is_some_and(|it| is_beside(cluster, it, node))
+    });
+    instances
 }

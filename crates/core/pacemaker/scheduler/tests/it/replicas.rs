@@ -359,3 +359,19 @@ fn a_dependent_stops_before_the_disabled_primitive_of_a_bundle() {
     assert_eq!(has(small, |it| it.starts_with("db-podman-0_stop_0")), [false, false]);
     assert!(is_sequence(&small().status(PLANNED), &["app_stop_0", "p_stop_0"]));
 }
+
+/// [SCHED-22]
+#[test]
+fn an_interleaved_bundle_is_placed_beside_its_prerequisite() {
+    let small = || {
+        let base = collective("clone", "bases", &[("clone-max", "1")], &primitive("base", &[], ""));
+        let interleave = "<meta_attributes id='i'><nvpair id='j' name='interleave' value='true'/>\
+                          </meta_attributes><network";
+        without_probes(3)
+            .resource(&base)
+            .resource(&bundle("podman", 1, 1).replace("<network", interleave))
+            .ran(2, "base", "start", 0)
+            .constraint("<rsc_order id='o' first='bases' then='db'/>")
+    };
+    assert_eq!(has(small, |it| it == "db-podman-0_start_0 three"), [false, true]);
+}

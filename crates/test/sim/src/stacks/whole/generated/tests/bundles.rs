@@ -16,6 +16,8 @@ fn the_guarantees_hold_with_bundles() {
         (5663, "[SCHED-82] a promotion is colocated with a replica that cannot be promoted"),
         (7167, "[SCHED-106] the recovery of a container on a remote node is aborted"),
         (1259, "[SCHED-82] a clone is colocated with a bundle"),
+        (10465, "[SCHED-22] a bundle is interleaved with the promotion of another"),
+        (11460, "[SCHED-22] a promotable clone is interleaved with a bundle"),
     ] {
         let case = draw::bundles_case(seed, draw::node_count(seed));
         assert_eq!(verdict(&case, &case.config), None, "{situation}");
