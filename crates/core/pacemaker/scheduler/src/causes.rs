@@ -168,6 +168,25 @@ pub fn maintenance_rule(cluster: &Cluster) -> Option<&str> {
     set.child("rule")?.xml_id()
 }
 
+/// The sentence that follows the advice to end the maintenance of `node`, or of the whole cluster, if
+/// that would fence a node which has shut down. It begins with a space, or is empty.
+pub fn maintenance_caveat(cluster: &Cluster, node: Option<NodeIdx>) -> String {
+    let is_at_risk = |it: &&NodeIdx| {
+        let state = &cluster[**it];
+        node.map_or(!state.maintenance, |node| node == **it)
+            && !(state.online || state.unclean || state.is_remote() || state.running.is_empty())
+    };
+    let at_risk = cluster.node_order.iter().filter(is_at_risk);
+    let names = Vec::from_iter(at_risk.map(|it| &*cluster[*it].name)).join(", ");
+    if names.is_empty() || !cluster.options.fencing_enabled {
+        return String::new();
+    }
+    format!(
+        " Start Pacemaker on {names} first: a node that has left resources running is fenced when \
+         the maintenance ends."
+    )
+}
+
 /// Why the cluster does not manage a resource.
 pub(crate) fn unmanaged(cluster: &Cluster, rsc: RscIdx) -> Cause {
     let cause = |text: &str| Cause::new("unmanaged", text).with_resource_origin(cluster, rsc);
@@ -185,7 +204,10 @@ pub(crate) fn unmanaged(cluster: &Cluster, rsc: RscIdx) -> Cause {
     if cluster.options.maintenance {
         return cause("the cluster is in maintenance mode")
             .with_origins_of(Some(&option(cluster, "maintenance-mode")))
-            .with_remedy("To end it, run `crm_attribute --name maintenance-mode --delete`.");
+            .with_remedy(format!(
+                "To end it, run `crm_attribute --name maintenance-mode --delete`.{}",
+                maintenance_caveat(cluster, None)
+            ));
     }
     if resource.is(RscFlags::BLOCKED) {
         return blocked(cluster, rsc);
@@ -282,10 +304,8 @@ pub(crate) fn unavailable(cluster: &Cluster, node: NodeIdx) -> Cause {
                 .any(|it| it.is("nvpair") && it.attr("name") == Some("maintenance"))
         });
         let lifetime = if is_transient { " --lifetime reboot" } else { "" };
-        (
-            "in maintenance",
-            run(format!("crm_attribute -N {name}{lifetime} --name maintenance --delete")),
-        )
+        let remedy = run(format!("crm_attribute -N {name}{lifetime} --name maintenance --delete"));
+        ("in maintenance", remedy.map(|it| it + &maintenance_caveat(cluster, Some(node))))
     } else if details.standby_onfail {
         ("in standby after a failure", run(format!("crm_resource --cleanup -N {name}")))
     } else if details.standby {

@@ -8,7 +8,7 @@ use sched_model::{Cluster, NodeIdx, ResourceKind, RscIdx, UnpackOptions};
 use super::args::Args;
 use super::command::{ClusterCommand, Command};
 use super::error::{CommandError, ENXIO, UsageError};
-use crate::cib_source::CibSource;
+use crate::cib_source::{CibLocation, CibSource};
 use crate::commands::crm_simulate::{InvalidCib, upgrade_and_validate, upgrade_queried};
 use crate::input;
 use crate::resources::find;
@@ -39,7 +39,16 @@ impl Session {
             }
         };
         let stored = document.snapshot();
+        let shows_status = matches!(CibLocation::from_environment(), CibLocation::Live)
+            && matches!(
+                args.command,
+                Command::Cluster(ClusterCommand::List | ClusterCommand::Locate { .. })
+            );
         let cluster = match args.xml_file {
+            None if shows_status => unpack_upgraded(
+                upgrade_queried(TOOL, document)
+                    .map(|it| planner::observed(&it, current_unpack_options())),
+            )?,
             None => unpack(document)?,
             Some(_) => unpack_upgraded(upgrade_and_validate(TOOL, document, None))?,
         };

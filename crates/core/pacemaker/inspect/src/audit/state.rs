@@ -27,6 +27,7 @@ pub(crate) fn check(
             }
             None => "Run `crm_attribute --name maintenance-mode --delete`.".to_owned(),
         };
+        let remedy = remedy + &scheduler::maintenance_caveat(plan, None);
         report.warn("maintenance", CLUSTER, message, &remedy);
     } else if plan.quorate && !plan.nodes.is_empty() {
         check_resources(plan, pinned, report);

@@ -382,6 +382,7 @@ impl Cluster {
             return;
         }
         let rsc = op.rsc;
+        let is_shown = self.verdict.is_observed && self[op.node].online;
         match op.task {
             Task::Start => {
                 self[rsc].flags.insert(RscFlags::START_PENDING);
@@ -389,7 +390,8 @@ impl Cluster {
             }
             Task::Promote => self[rsc].role = Role::Promoted,
             // [SCHED-15] The entry has replaced that of the promotion.
-            Task::Demote if self.verdict.is_planned => self[rsc].role = Role::Promoted,
+            Task::Demote if self.verdict.is_planned || is_shown => self[rsc].role = Role::Promoted,
+            Task::Stop if is_shown => self.set_active(rsc),
             // [SCHED-84] Otherwise its guest would count as fenced before the container has ended.
             Task::Stop if self.verdict.is_planned && self[rsc].is(RscFlags::REPLICA_CONTAINER) => {
                 self.set_active(rsc);

@@ -284,6 +284,26 @@ fn an_instance_is_promoted_until_its_demotion_has_a_result() {
     assert_sequence(&small, &["db_demote_0", "db_promote_0"]);
 }
 
+/// [SCHED-15]
+#[test]
+fn the_live_status_shows_a_resource_as_active_until_its_demotion_or_stop_has_a_result() {
+    for task in ["demote", "stop"] {
+        let pending = entry("db", task, 193).replace("op-status=\"0\"", "op-status='-1'");
+        let db = collective("clone", "dbs", &[("promotable", "true")], &primitive("db", &[], ""));
+        let mut cib = without_probes(1)
+            .resource(&db)
+            .history(0, pending.replace("\"0:193", "\"-1:193"))
+            .parsed();
+        let is_active = |cib: &Document| {
+            let cluster = sched_model::Cluster::unpack(cib, 1_700_000_000, false).unwrap();
+            !cluster[cluster.find("dbs").unwrap()].running_on.is_empty()
+        };
+        assert!(!is_active(&cib), "{task}");
+        cib_status::Verdict::mark_observed(&mut cib);
+        assert!(is_active(&cib), "{task}");
+    }
+}
+
 /// [CLAIM-10]
 #[test]
 fn an_owed_post_stop_names_the_unique_instances_that_one_transition_has_stopped() {

@@ -170,3 +170,20 @@ fn an_unmanaged_prerequisite_outlasts_the_shutdown_of_its_node() {
         }
     }
 }
+
+#[test]
+fn the_advice_to_end_maintenance_names_the_node_that_would_be_fenced() {
+    let running = |state| {
+        let small = with_fencing(TestCluster::of(2)).primitive("db", &[], "");
+        small.ran(0, "db", "start", 0).state(0, state).status(PLANNED)
+    };
+    assert!(has(&running(SHUT_DOWN), "stonith-one"));
+    let online = r#"in_ccm="true" crmd="online" join="member" expected="member""#;
+    for (state, is_named) in [(SHUT_DOWN, true), (online, false)] {
+        let of_cluster = running(state).option("maintenance-mode", "true");
+        for small in [of_cluster, running(state).attribute(0, "maintenance", "true")] {
+            let advice = text(&small, "db").pop().unwrap();
+            assert_eq!(advice.contains("Start Pacemaker on one first"), is_named, "{advice}");
+        }
+    }
+}
