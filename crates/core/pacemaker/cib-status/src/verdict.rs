@@ -127,6 +127,11 @@ impl Hold {
 const OBSERVED: &str = "observed";
 
 impl Verdict {
+    /// Whether the state of resources is read by Systole's rules. Otherwise it must equal upstream's.
+    pub fn is_planned_or_observed(&self) -> bool {
+        self.is_planned || self.is_observed
+    }
+
     /// Marks a tool's copy of the CIB, so that [`Self::is_observed`] is set for it.
     pub fn mark_observed(cib: &mut Document) {
         if let Some(status) = cib.root().child("status").map(NodeRef::id) {

@@ -464,12 +464,33 @@ impl Cluster {
         if self.verdict.is_planned {
             let mark = self.last_failure_mark(rsc, node).unwrap_or_else(|| "none".to_owned());
             self.actions[action].set_meta(cib_status::KNOWN_FAILURE, &mark);
+            self.actions[action].set_reason(Some(reason), false);
+        } else {
+            self.log_clearing(rsc, node, reason);
         }
+        action
+    }
+
+    /// Logs the clearings that the graph has. Those of unmanaged and blocked resources are not
+    /// executed, so in an input from the planner none is logged when it is created.
+    pub fn log_planned_clearings(&self) {
+        for action in self.actions.latest_first().map(|idx| &self.actions[idx]) {
+            if self.verdict.is_planned
+                && action.task == Task::ClearFailcount
+                && action.is(ActionFlags::ADDED_TO_GRAPH)
+                && let (Some(rsc), Some(node), Some(reason)) =
+                    (action.rsc, action.node, &action.reason)
+            {
+                self.log_clearing(rsc, node, reason);
+            }
+        }
+    }
+
+    fn log_clearing(&self, rsc: RscIdx, node: NodeIdx, reason: &str) {
         let (id, host) = (&self[rsc].id, &self[node].name);
         let key = op_key(id, &Task::ClearFailcount, 0);
         let text = format!("Clearing failure of {id} on {host} because {reason} | {key}");
         self.reports.notice("pe__clear_failcount", text);
-        action
     }
 
     /// [LRM-10] Identifies the last failure that the input shows for a resource on a node.

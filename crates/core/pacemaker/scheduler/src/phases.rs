@@ -83,6 +83,7 @@ pub(crate) fn run(
     recheck_after_late_recovery(cluster);
     recheck_after_first_monitors(cluster);
     let (graph, dropped) = create_graph(cluster, &notifications, &claim_probes, &mut tallies);
+    cluster.log_planned_clearings();
 
     let score_log = score_log.finish(cluster);
     let diagnostics = Diagnostics {

@@ -30,8 +30,7 @@ impl Cluster {
             let timeout = self[rsc].failure_timeout;
             expired = self.now >= last_run.saturating_add(timeout)
                 && !self.ignores_failure_timeout(op)
-                && !self.is_still_failing(op)
-                && !self.awaits_stop_after_demotion(op);
+                && !self.outlasts_failure_timeout(op);
             let failures = self.fail_count(node, rsc, effective, Some(entry));
             unexpired = failures.count;
             let until = failures.last.saturating_add(self[rsc].failure_timeout + 1);
@@ -72,16 +71,19 @@ impl Cluster {
         expired && !(op.interval_ms == 0 && op.task == Task::Monitor && is_conclusive)
     }
 
+    /// [SCHED-53] Whether the resource's failure on the node has not ended, so that it cannot expire.
+    fn outlasts_failure_timeout(&mut self, op: &RecordedOp) -> bool {
+        self.verdict.is_planned_or_observed()
+            && !(self[op.rsc].is(RscFlags::MAINTENANCE) || self[op.node].maintenance)
+            && (self.is_still_failing(op) || self.awaits_stop_after_demotion(op))
+    }
+
     /// [SCHED-53] Whether the resource's history on the node has an enabled recurring operation
     /// that still fails. No entry of that history may expire then, because any expiry clears the
     /// failure. The operation would be repeated endlessly, and a recovery would never complete.
     fn is_still_failing(&self, op: &RecordedOp) -> bool {
         let RecordedOp { rsc, node, .. } = *op;
         let resource = &self[rsc];
-        if !self.verdict.is_planned || resource.is(RscFlags::MAINTENANCE) || self[node].maintenance
-        {
-            return false;
-        }
         let name = resource.history_name.as_deref().unwrap_or(&resource.id);
         (self.histories.for_resource(&self[node].name, name))
             .flat_map(RscHistory::entries)
@@ -96,10 +98,6 @@ impl Cluster {
     fn awaits_stop_after_demotion(&mut self, op: &RecordedOp) -> bool {
         let RecordedOp { rsc, node, .. } = *op;
         let resource = &self[rsc];
-        if !self.verdict.is_planned || resource.is(RscFlags::MAINTENANCE) || self[node].maintenance
-        {
-            return false;
-        }
         let name = resource.history_name.as_deref().unwrap_or(&resource.id);
         let find = |task: Task, is_failure: bool| {
             let histories = self.histories.for_resource(&self[node].name, name);

@@ -20,7 +20,7 @@ impl Cluster {
                 && !container.running_on.iter().any(|host| self.has_ended_in_failure(guest, *host))
                 && !container.is(RscFlags::FAILED)
         });
-        let applies = may_reconnect && (self.verdict.is_planned || self.verdict.is_observed);
+        let applies = may_reconnect && self.verdict.is_planned_or_observed();
         self.awaiting_reconnect.extend(applies.then_some((guest, rsc)));
         applies
     }

@@ -187,7 +187,7 @@ impl Cluster {
     /// [SCHED-119] Whether a node is a guest whose container is active. Stopping that container fences
     /// the guest without a device.
     fn is_running_guest(&self, node: NodeIdx) -> bool {
-        (self.verdict.is_planned || self.verdict.is_observed)
+        self.verdict.is_planned_or_observed()
             && self.current_guest_container(node).is_some_and(|it| !self[it].running_on.is_empty())
     }
 
@@ -195,7 +195,7 @@ impl Cluster {
     /// nodes. No fencing clears the history of such a guest.
     fn has_ended_unmanaged(&self, node: NodeIdx) -> bool {
         let container = self.current_guest_container(node).map(|it| &self[it]);
-        let applies = self.verdict.is_planned || self.verdict.is_observed;
+        let applies = self.verdict.is_planned_or_observed();
         container.filter(|_| applies).is_some_and(|container| {
             let may_run_it = |host: &NodeIdx| {
                 let state = &self[*host];
@@ -252,7 +252,7 @@ impl Cluster {
     /// equal upstream's.
     fn has_shut_down(&self, node: NodeIdx) -> bool {
         let state = &self[node];
-        (self.verdict.is_planned || self.verdict.is_observed)
+        self.verdict.is_planned_or_observed()
             && !(state.is_remote() || state.online || state.expected_up || state.unclean)
     }
 
@@ -304,8 +304,7 @@ impl Cluster {
     /// [SCHED-84] The host of a guest, if it is in maintenance. The guest's connection does not always
     /// show that, because it can be stopped, or run on another node.
     pub fn guest_host_in_maintenance(&self, node: NodeIdx) -> Option<NodeIdx> {
-        let applies =
-            self.is_bundle_node(node) || self.verdict.is_planned || self.verdict.is_observed;
+        let applies = self.is_bundle_node(node) || self.verdict.is_planned_or_observed();
         let container = self.current_guest_container(node).filter(|_| applies)?;
         self[container].running_on.iter().copied().find(|host| self[*host].maintenance)
     }

@@ -51,6 +51,33 @@ fn a_failed_monitor_expires_only_after_its_recovery() {
     assert!(kept.failed_ops.is_empty());
 }
 
+/// [SCHED-53]
+#[test]
+fn the_live_status_shows_a_monitor_that_still_fails_after_the_failure_timeout() {
+    let mut cib = failed_monitor(&[], "").parsed();
+    let failures = |cib: &ha_xml::Document| {
+        sched_model::Cluster::unpack(cib, 1_700_000_000, false).unwrap().failed_ops.len()
+    };
+    assert_eq!(failures(&cib), 0);
+    cib_status::Verdict::mark_observed(&mut cib);
+    assert_eq!(failures(&cib), 1);
+}
+
+/// [SCHED-53]
+#[test]
+fn only_a_clearing_in_the_graph_is_logged() {
+    for managed in ["true", "false"] {
+        let small = failed_monitor_with("interval='20s'", &[("is-managed", managed)], "")
+            .attribute(0, "fail-count-db#monitor_9000", "1")
+            .attribute(0, "last-failure-db#monitor_9000", "1699999010")
+            .status(PLANNED);
+        let is_cleared = small.actions().iter().any(|it| it.contains("clear_failcount"));
+        let is_logged =
+            small.plan().reports.list().iter().any(|it| it.text.starts_with("Clearing"));
+        assert_eq!([is_cleared, is_logged], [managed == "true"; 2]);
+    }
+}
+
 /// [SCHED-54]
 #[test]
 fn a_resource_does_not_wait_for_a_fenced_remote_node() {
