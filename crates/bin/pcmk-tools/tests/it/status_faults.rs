@@ -100,6 +100,22 @@ fn node_names_are_case_insensitive_and_written_as_configured() {
 }
 
 #[test]
+fn a_ban_with_a_lifetime_has_the_role_of_the_latest_command() {
+    let promotable = "<clone id=\"dbs\"><meta_attributes id=\"dm\"><nvpair id=\"dp\" \
+        name=\"promotable\" value=\"true\"/></meta_attributes><primitive id=\"db\" class=\"ocf\" \
+        provider=\"pacemaker\" type=\"Stateful\"/></clone></resources>";
+    let place = place(&CIB.replace("</resources>", promotable));
+    let rule_after = |options: &str| {
+        let did = run(&place, &format!("crm_resource -r dbs --ban -N n2 {options}"));
+        assert_eq!(did.code, Some(0), "{options}: {did:?}");
+        let mut lines = did.files["cib.xml"].lines();
+        lines.find(|it| it.contains("<rule id=\"cli-ban-dbs")).map(|it| it.contains(" role="))
+    };
+    let commands = ["--promoted --lifetime=PT1H", "--lifetime=PT1H", "--promoted"];
+    assert_eq!(commands.map(rule_after), [Some(true), Some(false), None]);
+}
+
+#[test]
 fn xml_file_can_be_standard_input() {
     let place = place(CIB);
     let other = CIB.replace("\"cl\"", "\"piped\"").replace("ticket=\"t\"", "ticket=\"piped\"");

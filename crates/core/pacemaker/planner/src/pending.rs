@@ -6,17 +6,22 @@ use pcmk_types::{Task, ocf};
 use sched_model::{ActionFlags, ActionIdx};
 use scheduler::Plan;
 
+/// The longest start delay for which upstream's transitions wait for a monitor's first result.
+const MAX_START_DELAY_MS: u32 = 300_000;
+
 /// The actions of a plan that the cluster will execute, latest first, each with its number.
-/// Pseudo-actions and notifications are omitted.
+/// Pseudo-actions, notifications and monitors with a long start delay are omitted.
 pub fn pending_actions(plan: &Plan) -> Vec<(usize, ActionIdx)> {
     let actions = &plan.cluster().actions;
     let numbered = actions.latest_first().enumerate().map(|(at, idx)| (actions.len() - at, idx));
     let pending = numbered.filter(|(_, idx)| {
         let action = &actions[*idx];
+        let delay_ms = action.meta("start-delay").and_then(|it| it.parse().ok()).unwrap_or(0);
         action.is(ActionFlags::ADDED_TO_GRAPH)
             && !action.is(ActionFlags::OPTIONAL)
             && !action.is(ActionFlags::PSEUDO)
             && !action.task.eq_ignore_case(&Task::Notify)
+            && (action.interval_ms() == 0 || delay_ms <= MAX_START_DELAY_MS)
     });
     pending.collect()
 }
@@ -30,24 +35,18 @@ pub fn busy_resources(cib: NodeRef<'_>) -> Vec<String> {
     busy.map(|resource| resource.xml_id().unwrap_or_default().to_owned()).collect()
 }
 
-/// Whether an agent is executing an operation of this resource. A pending entry alone does not
-/// prove that: the entry of a recurring operation stays in the history if its first run fails, or
-/// if the resource is stopped before that run.
+/// Whether an agent is executing an operation of this resource. Recurring operations and the probes
+/// of claims do not count, because the plan has them until they have a result.
 fn has_running_operation(history: History<'_>) -> bool {
-    // A failure entry is a result, even if it has the status of a pending operation. A claim is
-    // no action, and the plan has its probe.
+    // A failure entry is a result, even if it has the status of a pending operation.
     let is_pending = |entry: &Entry<'_>| {
         entry.rc() == Some(ocf::UNKNOWN) && !entry.is_last_failure() && entry.claim().is_none()
     };
     let has_completed = |pending: Entry<'_>| {
-        history.entries().filter(|entry| !is_pending(entry)).any(|result| {
-            let failed_since = result.key() == pending.key()
-                && pending.changed_s().is_some_and(|since| result.changed_s() >= Some(since));
-            result.transition_key() == pending.transition_key()
-                || (pending.is_recurring() && (failed_since || result.task() == Task::Stop))
-        })
+        let mut results = history.entries().filter(|entry| !is_pending(entry));
+        results.any(|result| result.transition_key() == pending.transition_key())
     };
-    history.entries().filter(is_pending).any(|pending| !has_completed(pending))
+    history.entries().filter(is_pending).any(|it| !it.is_recurring() && !has_completed(it))
 }
 
 #[cfg(test)]
@@ -56,68 +55,68 @@ mod tests {
 
     use super::*;
 
-    fn is_busy(entries: &[(&str, &str, &str, &str)]) -> bool {
-        let entry = |(operation, interval, code, key): &(&str, &str, &str, &str)| {
-            format!(
-                "<lrm_rsc_op operation=\"{operation}\" interval=\"{interval}\" \
-                 rc-code=\"{code}\" transition-key=\"{key}\"/>"
-            )
-        };
-        let entries: String = entries.iter().map(entry).collect();
-        is_busy_on("online", &entries)
+    /// A history entry of `a`. `key` is its transition key without the UUID.
+    fn entry(id: &str, task: &str, interval_ms: u32, rc: u32, key: &str) -> String {
+        let (call, status) = if rc == 193 { (-1, -1) } else { (2, 0) };
+        format!(
+            "<lrm_rsc_op id='a_{id}' operation_key='a_{task}_{interval_ms}' operation='{task}' \
+             interval='{interval_ms}' call-id='{call}' rc-code='{rc}' op-status='{status}' \
+             op-digest='f2317cad3d54cec5d7d7aa7d0bf35cf8' transition-key='{key}:x'/>"
+        )
     }
 
-    fn is_busy_on(crmd: &str, entries: &str) -> bool {
+    /// Whether a resource is busy, and the number of pending actions.
+    fn work(changes: &[(&str, &str)], entries: &[String]) -> (bool, usize) {
         let cib = format!(
-            "<cib><status><node_state crmd='{crmd}'><lrm_resource>{entries}</lrm_resource>\
-             </node_state></status></cib>"
+            "<cib have-quorum='1'><configuration><crm_config><cluster_property_set id='o'>\
+             <nvpair id='f' name='stonith-enabled' value='false'/></cluster_property_set></crm_config>\
+             <nodes><node id='1' uname='n1'/></nodes><resources><primitive id='a' class='lsb' \
+             type='a'><operations/></primitive></resources></configuration><status><node_state id='1' \
+             uname='n1' in_ccm='true' crmd='online' join='member' expected='member'><lrm>\
+             <lrm_resources><lrm_resource id='a' class='lsb' type='a'>{}</lrm_resource>\
+             </lrm_resources></lrm></node_state></status></cib>",
+            entries.concat()
         );
-        !busy_resources(Document::parse(cib.as_bytes()).unwrap().root()).is_empty()
+        let cib = changes.iter().fold(cib, |text, (old, new)| text.replace(old, new));
+        let cib = Document::parse(cib.as_bytes()).unwrap();
+        let cluster = sched_model::Cluster::unpack(&cib, 100, false).unwrap();
+        let plan = Plan::make(cluster, Default::default());
+        (!busy_resources(cib.root()).is_empty(), pending_actions(&plan).len())
     }
 
     #[test]
     fn the_recovery_of_a_resource_in_maintenance_is_not_waited_for() {
-        let pending = |maintenance: bool| {
-            let cib = format!(
-                "<cib have-quorum='1'><configuration><crm_config><cluster_property_set id='o'>\
-                 <nvpair id='f' name='stonith-enabled' value='false'/><nvpair id='m' \
-                 name='maintenance-mode' value='{maintenance}'/></cluster_property_set></crm_config>\
-                 <nodes><node id='1' uname='n1'/></nodes><resources><primitive id='a' class='lsb' \
-                 type='a'/></resources></configuration><status><node_state id='1' uname='n1' \
-                 in_ccm='true' crmd='online' join='member' expected='member'><lrm><lrm_resources>\
-                 <lrm_resource id='a' class='lsb' type='a'><lrm_rsc_op id='a_last_failure_0' \
-                 operation_key='a_monitor_0' operation='monitor' interval='0' call-id='2' rc-code='1' \
-                 op-status='0' transition-key='1:1:7:x'/></lrm_resource></lrm_resources></lrm>\
-                 </node_state></status></cib>"
+        let failed = [entry("last_failure_0", "monitor", 0, 1, "1:1:7")];
+        let maintenance =
+            ("<nvpair ", "<nvpair id='m' name='maintenance-mode' value='1'/><nvpair ");
+        assert_eq!([work(&[], &failed), work(&[maintenance], &failed)], [(false, 2), (false, 0)]);
+    }
+
+    #[test]
+    fn a_first_monitor_is_waited_for_unless_its_start_delay_is_long() {
+        let entries = [
+            entry("last_0", "start", 0, 0, "1:1:0"),
+            entry("monitor_9000", "monitor", 9000, 193, "2:1:0"),
+        ];
+        for (delay, expected) in [("0", 1), ("5min", 1), ("6min", 0)] {
+            let operations = format!(
+                "<operations><op id='m' name='monitor' interval='9s' start-delay='{delay}'/></operations>"
             );
-            let cib = Document::parse(cib.as_bytes()).unwrap();
-            let cluster = sched_model::Cluster::unpack(&cib, 100, false);
-            pending_actions(&Plan::make(cluster.unwrap(), Default::default())).len()
-        };
-        assert_eq!([false, true].map(pending), [2, 0]);
+            assert_eq!(
+                work(&[("<operations/>", &operations)], &entries),
+                (false, expected),
+                "{delay}"
+            );
+        }
     }
 
     #[test]
-    fn a_monitor_that_cannot_complete_is_not_waited_for() {
-        let entry = |id: &str, time: u32| {
-            format!(
-                "<lrm_rsc_op id='{id}' operation_key='a_monitor_1000' interval='1000' \
-                 rc-code='193' transition-key='{id}' last-rc-change='{time}'/>"
-            )
-        };
-        let pending = entry("a_monitor_1000", 50);
-        assert!(is_busy_on("online", &pending) && !is_busy_on("offline", &pending));
-        let failed_at = |time| format!("{pending}{}", entry("a_last_failure_0", time));
-        assert!(is_busy_on("online", &failed_at(49)) && !is_busy_on("online", &failed_at(50)));
-    }
-
-    #[test]
-    fn what_a_failed_monitor_leaves_behind_is_not_waited_for() {
-        let pending = ("monitor", "4000", "193", "1:2");
-        assert!(is_busy(&[("start", "0", "0", "1:1"), pending]));
-        assert!(!is_busy(&[("start", "0", "0", "1:1"), pending, ("monitor", "4000", "1", "1:2")]));
-        assert!(!is_busy(&[("stop", "0", "0", "1:3"), pending]));
-        assert!(is_busy(&[("stop", "0", "193", "1:3"), pending]));
-        assert!(is_busy(&[("stop", "0", "0", "1:3"), ("start", "0", "193", "1:4")]));
+    fn an_operation_that_has_a_result_or_cannot_get_one_is_not_waited_for() {
+        let pending = [entry("last_0", "stop", 0, 193, "1:1:0")];
+        assert!(work(&[], &pending).0 && !work(&[("'online'", "'offline'")], &pending).0);
+        for (key, is_busy) in [("1:1:0", false), ("1:0:0", true)] {
+            let entries = [pending[0].clone(), entry("last_failure_0", "stop", 0, 1, key)];
+            assert_eq!(work(&[], &entries).0, is_busy, "{key}");
+        }
     }
 }

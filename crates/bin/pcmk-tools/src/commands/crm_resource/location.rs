@@ -139,8 +139,7 @@ fn ban_from(
          clear option or by editing the CIB with an appropriate tool.\n\
          \tThis will be the case even if {node} is the last node in the cluster"
     ));
-    let spec = Location { rsc, node, promoted, until: until.as_deref() };
-    add_constraint(session, spec, ban_constraint)?;
+    add_ban(session, Location { rsc, node, promoted, until: until.as_deref() })?;
     Ok(())
 }
 
@@ -161,11 +160,7 @@ pub(super) fn ban_for_restart(
     let before = section.and_then(|all| all.child_with_id("rsc_location", &ban_id(rsc, node)));
     let before = before.map(Document::from_node);
     let until = expiry_time(args.lifetime.as_deref(), output).map_err(|_| EINVAL)?;
-    add_constraint(
-        session,
-        Location { rsc, node, promoted: args.promoted, until: until.as_deref() },
-        ban_constraint,
-    )?;
+    add_ban(session, Location { rsc, node, promoted: args.promoted, until: until.as_deref() })?;
     Ok(before)
 }
 
@@ -256,7 +251,7 @@ fn prefer(session: &mut Session, spec: Location<'_>, force: bool) -> Result<(), 
     // destination that stays would defeat the move.
     let _ = clear_everywhere(session, rsc, false, force);
     clear_on(session, rsc, node, true, force)?;
-    add_constraint(session, spec, prefer_constraint)
+    write_constraint(session, "cib_modify", spec, prefer_constraint)
 }
 
 /// The single node that a move leaves, if there is one, and the number of active instances. A
@@ -302,12 +297,13 @@ fn expiry_time(
     Ok(Some(end))
 }
 
-fn add_constraint(
-    session: &mut Session,
-    spec: Location<'_>,
-    build: Builder,
-) -> Result<(), ReturnCode> {
-    write_constraint(session, "cib_modify", spec, build)
+/// Adds a ban. It replaces an earlier one from that node, whose rule or score would otherwise stay.
+fn add_ban(session: &mut Session, spec: Location<'_>) -> Result<(), ReturnCode> {
+    let exists = location_ids(&session.cluster).contains(&ban_id(spec.rsc, spec.node));
+    if exists && write_constraint(session, "cib_replace", spec, ban_constraint).is_ok() {
+        return Ok(());
+    }
+    write_constraint(session, "cib_modify", spec, ban_constraint)
 }
 
 /// Writes the constraint that `build` creates. If the CIB refuses the role `Promoted`, this retries
@@ -386,6 +382,10 @@ fn build_location(
     };
     let rule = document.add_element(location, "rule")?;
     set_attrs(&mut document, rule, &[("id", rule_id), ("score", score), ("boolean-op", "and")])?;
+    if spec.promoted {
+        // The scheduler ignores the role of a constraint that has a rule.
+        set_attrs(&mut document, rule, &[("role", role)])?;
+    }
     let expression = document.add_element(rule, "expression")?;
     let test = [("id", node_id.as_str()), ("attribute", "#uname"), ("operation", "eq")];
     set_attrs(&mut document, expression, &test)?;

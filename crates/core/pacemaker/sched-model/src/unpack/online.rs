@@ -35,7 +35,7 @@ impl Cluster {
 
     /// When the node became a cluster member (`in_ccm`), in seconds since the epoch. The value is 0
     /// if it is not a member, and negative if the cluster has never seen it.
-    fn member_since(&self, state: &NodeState) -> i64 {
+    pub(super) fn member_since(&self, state: &NodeState) -> i64 {
         let Some(value) = state.attr("in_ccm") else { return -1 };
         match parse_boolean(value) {
             Some(true) => self.now,

@@ -166,7 +166,10 @@ impl Cluster {
             let state = &self.histories.states[at];
             let (Some(id), Some(name)) = (&state.id, &state.name) else { continue };
             let Some(node) = self.find_node(id, Some(name)) else { continue };
-            let is_forced = force && (self.options.fencing_enabled || self.is_running_guest(node));
+            let is_forced = force
+                && (self.options.fencing_enabled
+                    || self.is_running_guest(node)
+                    || self.has_lost_unmanaged_connection(node, state));
             if self[node].unpacked || !(is_forced || self.is_ready_to_unpack(node)) {
                 continue;
             }
@@ -189,6 +192,14 @@ impl Cluster {
     fn is_running_guest(&self, node: NodeIdx) -> bool {
         self.verdict.is_planned_or_observed()
             && self.current_guest_container(node).is_some_and(|it| !self[it].running_on.is_empty())
+    }
+
+    /// [SCHED-126] Whether the unmanaged connection to a remote node has ended only because its host
+    /// has shut down.
+    fn has_lost_unmanaged_connection(&self, node: NodeIdx, state: &NodeState) -> bool {
+        self.verdict.is_planned_or_observed()
+            && self.member_since(state) > 0
+            && self[node].connection.is_some_and(|it| !self[it].is(RscFlags::MANAGED))
     }
 
     /// [SCHED-127] Whether a node is a guest whose unmanaged container is known to be stopped on all

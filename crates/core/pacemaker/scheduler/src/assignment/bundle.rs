@@ -64,6 +64,7 @@ impl Assigner<'_> {
                 let score = if is_optional { INFINITY - 1 } else { INFINITY };
                 self.colocations.add_implicit(self.cluster, remote, connection, score, true);
             }
+            self.defer_reconnect(remote, replica.node);
             self.assign(remote, prefer, stop_if_fail);
         }
         let Some(child) = replica.child else { return };
@@ -89,6 +90,19 @@ impl Assigner<'_> {
         self.cluster[clone].flags.insert(RscFlags::ASSIGNING);
         self.assign(child, replica.node, stop_if_fail);
         self.cluster[clone].flags.remove(RscFlags::ASSIGNING);
+    }
+
+    /// [SCHED-84] Keeps an ended connection stopped while the container's host is in maintenance. The
+    /// container cannot be recovered then, so failed attempts would ban the connection from all hosts.
+    fn defer_reconnect(&mut self, connection: RscIdx, guest: Option<NodeIdx>) {
+        let resource = &self.cluster[connection];
+        let has_ended = resource.running_on.is_empty() || resource.is(RscFlags::FAILED);
+        let guest = guest.filter(|it| !self.cluster.is_unprobed_guest(*it));
+        let host = guest.and_then(|it| self.cluster.guest_host_in_maintenance(it));
+        if let Some(host) = host.filter(|_| has_ended && self.cluster.verdict.is_planned) {
+            self.cluster.set_cause(|cluster| causes::unavailable(cluster, host));
+            self.cluster.add_score_everywhere(connection, -INFINITY);
+        }
     }
 
     /// [`host_of`], with containers on their assigned nodes.

@@ -96,8 +96,13 @@ fn bundle_action_flags(
 /// [SCHED-117] Whether a bundle's primitive cannot run in any container.
 fn stays_empty(cluster: &Cluster, inner: RscIdx) -> bool {
     let is_unassigned =
-        |rsc: &RscIdx| cluster[*rsc].is(RscFlags::MANAGED) && cluster[*rsc].assigned.is_none();
-    cluster.verdict.is_planned && cluster[inner].children.iter().all(is_unassigned)
+        |rsc: RscIdx| cluster[rsc].is(RscFlags::MANAGED) && cluster[rsc].assigned.is_none();
+    let cannot_run = |rsc: &RscIdx| {
+        let connection = cluster[*rsc].assigned_node().and_then(|it| cluster[it].connection);
+        is_unassigned(*rsc)
+            || cluster[*rsc].is(RscFlags::MANAGED) && connection.is_some_and(is_unassigned)
+    };
+    cluster.verdict.is_planned && cluster[inner].children.iter().all(cannot_run)
 }
 
 /// The action of a clone or bundle is required if that of any instance is, and likewise runnable.

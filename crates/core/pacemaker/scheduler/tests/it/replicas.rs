@@ -375,3 +375,29 @@ fn an_interleaved_bundle_is_placed_beside_its_prerequisite() {
     };
     assert_eq!(has(small, |it| it == "db-podman-0_start_0 three"), [false, true]);
 }
+
+/// [SCHED-84]
+#[test]
+fn a_lost_connection_is_not_tried_elsewhere_while_its_host_is_in_maintenance() {
+    let small = || {
+        let small = with_guest(hosts(without_probes(3), RUNNING, ("stop", 0)), 0);
+        small.attribute(1, "maintenance", "true")
+    };
+    assert_eq!(has(small, |it| it.starts_with("db-0_start_0")), [true, false]);
+    assert_eq!(has(small, |it| it.starts_with("db-1_start_0")), [true, true]);
+}
+
+/// [SCHED-117]
+#[test]
+fn a_dependent_does_not_start_after_containers_that_cannot_be_connected() {
+    let small = || {
+        let small = hosts(without_probes(2), RUNNING, ("stop", 0)).primitive("app", &[], "");
+        let counts = (0..2).flat_map(|node| [(node, "db-0"), (node, "db-1")]);
+        counts
+            .fold(small, |small, (node, guest)| {
+                small.attribute(node, &format!("fail-count-{guest}#start_0"), "INFINITY")
+            })
+            .constraint("<rsc_order id='o' first='db' then='app'/>")
+    };
+    assert_eq!(has(small, |it| it.starts_with("app_start_0")), [true, false]);
+}

@@ -1,11 +1,12 @@
 //! The checkers. They derive what must hold from [`Truth`] and the configuration, without any of
-//! the scheduler's code.
+//! the scheduler's code. Only `display` and `prediction` run that code, in order to check it.
 
 mod actions;
 mod availability;
 pub(super) mod bounds;
 mod causes;
 mod containers;
+mod display;
 mod exemptions;
 mod membership;
 mod placement;
@@ -17,6 +18,7 @@ mod status;
 use std::collections::BTreeSet;
 
 use sansio::observe::Node;
+use sched_model::UnpackOptions;
 
 use super::config::Config;
 use super::truth::Truth;
@@ -47,6 +49,7 @@ pub(super) enum Checker {
     Status,
     Monitor,
     Prediction,
+    Display,
     NeedlessFencing,
     NeedlessStop,
     Availability,
@@ -120,12 +123,24 @@ pub(super) fn at_rest(truth: &Truth, world: &World, quiet_since: u64) -> Vec<Vio
     found.retain(|violation| !is_exempt(truth, violation));
     if found.is_empty() {
         found.extend(partitions.iter().filter_map(|it| prediction::check(it, world)));
+        found.extend(partitions.iter().filter_map(|it| display::check(it, world)));
         found.retain(|violation| !is_exempt(truth, violation));
     }
     found
 }
 
 impl<'a> Partition<'a> {
+    /// The settings with which a tool on the DC reads the CIB.
+    fn unpack_options(&self, world: &World) -> UnpackOptions {
+        let clock = world.clock(self.dc);
+        UnpackOptions {
+            now: clock.wall.0 / 1_000_000_000,
+            utc_offset_s: clock.utc_offset_s,
+            patterns: Some(&system_libs::regex::PosixMatcher),
+            ..UnpackOptions::default()
+        }
+    }
+
     fn of(truth: &'a Truth, world: &'a World, dc: Node) -> Option<Self> {
         let status = Status::on(world, dc)?;
         let (config, state) = (&*truth.versions[status.version()], &truth.nodes[&dc]);

@@ -1,21 +1,15 @@
 //! Checks the answer of `crm_simulate --live-check`: while the DC is idle, it must predict no
-//! action. The scheduler is the subject of this check, and no other checker uses it.
+//! action. The scheduler is the subject of this check.
 
 use pcmk_types::Task;
-use sched_model::{Cluster, UnpackOptions};
+use sched_model::Cluster;
 use scheduler::{Plan, ScoreLogOptions};
 
 use super::{Checker, Partition, Violation};
 use crate::World;
 
 pub(super) fn check(partition: &Partition<'_>, world: &World) -> Option<Violation> {
-    let clock = world.clock(partition.dc);
-    let view = UnpackOptions {
-        now: clock.wall.0 / 1_000_000_000,
-        utc_offset_s: clock.utc_offset_s,
-        patterns: Some(&system_libs::regex::PosixMatcher),
-        ..UnpackOptions::default()
-    };
+    let view = partition.unpack_options(world);
     let input = planner::predicted(partition.status.root().document(), view);
     let cluster = Cluster::unpack_with_options(&input, view);
     let plan =

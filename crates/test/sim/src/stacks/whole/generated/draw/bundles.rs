@@ -68,7 +68,7 @@ impl Generator {
         bundle
     }
 
-    fn bundled(&mut self) -> Which {
+    pub(super) fn bundled(&mut self) -> Which {
         let members = self.config.members().filter(|it| it.resource.is_bundle());
         let ids = Vec::from_iter(members.map(|it| it.id().to_owned()));
         Which::Id(self.pick_focused(&ids))

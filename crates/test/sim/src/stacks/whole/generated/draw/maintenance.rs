@@ -1,9 +1,12 @@
-//! Draws restarts of Pacemaker during maintenance, as an upgrade has them, and refreshes.
+//! Draws restarts of Pacemaker during maintenance, as an upgrade has them, failures in maintenance,
+//! and refreshes.
 
 use sansio::observe::Node;
 
 use super::Generator;
-use crate::stacks::whole::generated::case::{Action, Edit, Software, Step, Target, Trait, Trigger};
+use crate::stacks::whole::generated::case::{
+    Action, ContainerFault, Edit, Software, Step, Target, Trait, Trigger,
+};
 use crate::stacks::whole::generated::config::{Fencing, NodeConfig, NodeKind};
 
 impl Generator {
@@ -72,6 +75,32 @@ impl Generator {
             steps.push(Step(trigger, Action::Edit(maintenance(None))));
         }
         steps
+    }
+
+    /// Lets a service, a container or a node fail during maintenance. The cluster must recover once
+    /// that has ended.
+    pub(super) fn failures_in_maintenance(&mut self) -> Vec<Step> {
+        let (which, node) = (self.named(), self.cluster_node());
+        let scope = self.rng.below(5);
+        let maintenance = |value| match scope {
+            0 | 1 => Edit::Property("maintenance-mode", value),
+            2 => Edit::Meta(which.clone(), "maintenance", value),
+            _ => Edit::NodeAttribute(Target::Node(node), "maintenance", value),
+        };
+        let mut actions = vec![Action::Edit(maintenance(Some("true")))];
+        for _ in 0..self.rng.range(1, 2) {
+            let victim = Target::Node(self.any_node());
+            actions.extend(match self.rng.below(6) {
+                0..3 if self.config.has_bundles() => {
+                    vec![Action::Container(self.bundled(), ContainerFault::Exit)]
+                }
+                0 | 3 => vec![Action::Crash(which.clone(), self.exit_code())],
+                1 | 4 => vec![Action::PowerOff(victim), Action::Repair],
+                _ => vec![Action::PowerOff(victim)],
+            });
+        }
+        actions.extend([Action::Edit(maintenance(None)), Action::Repair]);
+        actions.into_iter().map(|it| Step(Trigger::Settled, it)).collect()
     }
 
     /// Refreshes a healthy cluster, among other routine work. No service may be interrupted.

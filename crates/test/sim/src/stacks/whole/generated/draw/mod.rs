@@ -82,7 +82,11 @@ pub(super) fn bundles_case(seed: u64, nodes: u32) -> Case {
 /// A cluster in which Pacemaker is restarted during maintenance. Two fifths of the seeds have refreshes instead.
 pub(super) fn maintenance_case(seed: u64, nodes: u32) -> Case {
     let mut generator = Generator::for_maintenance(seed, nodes);
-    let steps = if matches!(seed % 5, 2 | 3) { generator.refreshes() } else { generator.upgrade() };
+    let mut steps =
+        if matches!(seed % 5, 2 | 3) { generator.refreshes() } else { generator.upgrade() };
+    if generator.percent(50) {
+        steps.extend(generator.failures_in_maintenance());
+    }
     Case { seed, config: generator.config, site: generator.site, steps }
 }
 

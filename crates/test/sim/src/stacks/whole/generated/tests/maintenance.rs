@@ -8,6 +8,7 @@ fn a_restart_in_maintenance_interrupts_nothing() {
         (391, "[SCHED-126] a guest's host shuts down without fencing"),
         (2651, "[SCHED-128] a probe's result arrives before its promotion score"),
         (2440, "[SCHED-128] a remote node loses its promotion score with its connection"),
+        (11820, "[SCHED-126] a remote node's host shuts down without fencing"),
         (6419, "[SCHED-118] the prerequisite runs on a remote node that has not been seen"),
     ] {
         let case = draw::maintenance_case(seed, draw::node_count(seed));
