@@ -268,10 +268,13 @@ impl LocalResources {
         resources.extend(self.unverified_claims());
         for rsc in resources {
             self.note_refresh(&rsc, requester);
-            // A connection stays registered, because otherwise its remote node would leave the
-            // cluster.
+            // A connection keeps its monitor, because its remote node stays in the cluster.
             if self.recorded_agent(&rsc).is_some_and(|agent| agent.is_connection()) {
                 self.override_claim(&rsc, true);
+                // Without a history, no deletion would follow if the ID is given to another agent.
+                if !self.active.keys().any(|(id, _)| *id == rsc) {
+                    self.registered.remove(&rsc);
+                }
             } else {
                 self.unregister(now, Deletion { rsc, reply_to: None, is_refresh: true });
             }

@@ -1,6 +1,9 @@
 //! Cleanups, deletions, simulated failures and reprobes.
 
+use pcmk_types::ExecStatus;
+
 use super::bench::{Bench, action};
+use crate::local_resources::ConnectionResult;
 
 const HISTORY: &str =
     "/cib/status/node_state[@uname='n1']/lrm/lrm_resources/lrm_resource[@id='web']";
@@ -115,6 +118,21 @@ fn a_reprobe_clears_the_history_of_all_resources() {
     bench.execute("monitor", "probe");
     assert_eq!(bench.exit_agent(7), "web monitor");
     assert!(bench.outputs().last().is_some_and(|line| line.contains("web_last_0 monitor")));
+}
+
+#[test]
+fn after_a_reprobe_the_id_of_a_stopped_connection_can_have_another_agent() {
+    let mut bench = Bench::new();
+    let probe = action("web", "monitor", 7, "probe").replace("heartbeat", "pacemaker");
+    bench.send("lrm_invoke", "tengine", None, &probe.replace("'Web'", "'remote'"));
+    bench.complete_metadata("");
+    let result = ConnectionResult { exit: 7, status: ExecStatus::Done, reason: None };
+    bench.resources.connection_result(bench.now, "web", 1, result);
+    assert!(bench.outputs().iter().any(|line| line.contains("web_last_0 monitor 0:7")));
+    bench.send("reprobe", "crm_resource", None, "<rsc_op/>");
+    bench.execute("monitor", "probe");
+    bench.complete_metadata("");
+    assert_eq!(bench.exit_agent(7), "web monitor");
 }
 
 /// [LRM-8]
