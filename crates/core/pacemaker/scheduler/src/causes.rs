@@ -10,7 +10,7 @@ use sched_model::{Cluster, NodeIdx, Role, RscFlags, RscIdx};
 
 use crate::assignment::found_promotions::is_score_presumed;
 use crate::common::nodes::fencing_hold;
-use crate::common::resources::{lineage, parent_entry};
+use crate::common::resources::{has_managed_resource, lineage, parent_entry};
 use crate::constraints::{ColocationIdx, Colocations, Location, Locations};
 
 /// The remedy for a location constraint of which nothing more is known.
@@ -273,6 +273,9 @@ pub(crate) fn unavailable(cluster: &Cluster, node: NodeIdx) -> Cause {
     let held = hold.map(|it| format!("unclean, and will not be fenced because {}", it.reason));
     let (state, remedy) = if let Some(held) = &held {
         (held.as_str(), hold.map(|it| it.remedy.clone()))
+    } else if details.unclean && cluster.can_fence(node) && !has_managed_resource(cluster) {
+        let remedy = format!("End the maintenance, or run `stonith_admin --reboot {name}`.");
+        ("unclean, and will be fenced only once a resource is managed", Some(remedy))
     } else if details.unclean && cluster.can_fence(node) {
         ("unclean and will be fenced", None)
     } else if details.unclean && !cluster.quorate && !details.online {

@@ -8,6 +8,7 @@ use sched_model::{
 
 use crate::common::nodes::fencing_hold;
 use crate::common::remote::is_out_of_reach;
+use crate::common::resources::has_managed_resource;
 use crate::constraints::{AddOrderings, Endpoint, Orderings};
 use crate::detail_log::log_implicit_stop;
 use crate::notifications::notify_after_fencing;
@@ -44,8 +45,7 @@ fn container_stops(cluster: &Cluster, container: RscIdx) -> Vec<ActionIdx> {
 
 impl FencingScheduler<'_> {
     fn schedule_all(&mut self) {
-        let have_managed =
-            self.cluster.top_level.iter().any(|rsc| self.cluster.any_has(*rsc, RscFlags::MANAGED));
+        let have_managed = has_managed_resource(self.cluster);
         let mut dc_down: Option<ActionIdx> = None;
         let (mut fencings, mut shutdowns) = (Vec::new(), Vec::new());
         if !have_managed {

@@ -94,6 +94,11 @@ pub(crate) fn is_colocated_group(cluster: &Cluster, rsc: RscIdx) -> bool {
     cluster[rsc].as_group().is_some_and(|group| group.colocated)
 }
 
+/// Whether any resource is managed. Otherwise no node is fenced.
+pub(crate) fn has_managed_resource(cluster: &Cluster) -> bool {
+    cluster.top_level.iter().any(|rsc| cluster.any_has(*rsc, RscFlags::MANAGED))
+}
+
 pub(crate) fn is_fully_managed(cluster: &Cluster, rsc: RscIdx) -> bool {
     cluster[rsc].is(RscFlags::MANAGED)
         && cluster[rsc].children.iter().all(|child| is_fully_managed(cluster, *child))

@@ -187,3 +187,12 @@ fn the_advice_to_end_maintenance_names_the_node_that_would_be_fenced() {
         }
     }
 }
+
+#[test]
+fn a_lost_node_is_not_said_to_be_fenced_during_maintenance() {
+    let small = with_fencing(TestCluster::of(2)).primitive("db", &[], "").state(0, LOST);
+    let plan = small.option("maintenance-mode", "true").plan();
+    assert!(plan.node_changes().is_empty());
+    let cause = plan.unavailability(plan.node_named("one").unwrap()).unwrap();
+    assert_eq!(cause.text, "one is unclean, and will be fenced only once a resource is managed");
+}
