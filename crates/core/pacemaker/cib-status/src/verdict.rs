@@ -88,6 +88,17 @@ impl Held {
 }
 
 impl Hold {
+    /// A hold on the fencing of a node.
+    pub fn for_fencing(node: &str, reason: &str, remedy: &str) -> Self {
+        Self {
+            held: Held::Fencing,
+            resources: Selection::Only(BTreeSet::new()),
+            node: node.to_owned(),
+            reason: reason.to_owned(),
+            remedy: remedy.to_owned(),
+        }
+    }
+
     /// [PLAN-1] A hold for a cluster member whose state no DC knows.
     pub fn for_unknown_member(held: Held, resources: Selection, node: &str) -> Self {
         let role = if held == Held::Promotion { "promoted" } else { "running" };

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use cib_status::{Held, Hold, Selection, Verdict};
+use cib_status::{Hold, Verdict};
 use ha_xml::Document;
 use pcmk_types::key::clone_strip;
 use sched_model::UnpackOptions;
@@ -74,14 +74,11 @@ impl Doubts {
     }
 
     /// [REM-17] Keeps this partition from taking over nodes that another one may be managing.
-    pub(crate) fn hold_fencing_of(&mut self, nodes: BTreeSet<String>) {
-        self.verdict.holds.extend(nodes.into_iter().map(|node| Hold {
-            held: Held::Fencing,
-            resources: Selection::Only(BTreeSet::new()),
-            reason: "another partition may be managing it".to_owned(),
-            remedy: "Restore quorum.".to_owned(),
-            node,
-        }));
+    pub(crate) fn hold_fencing_of(&mut self, nodes: &BTreeSet<String>) {
+        let hold = |node| {
+            Hold::for_fencing(node, "another partition may be managing it", "Restore quorum.")
+        };
+        self.verdict.holds.extend(nodes.iter().map(String::as_str).map(hold));
     }
 
     pub(crate) fn verdict(&self) -> &Verdict {

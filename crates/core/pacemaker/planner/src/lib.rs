@@ -160,6 +160,7 @@ impl Planner {
         if options.fencing_enabled {
             doubts.add_holds(late_arrivals::holds(cib.root(), &self.notable, &doubts));
         }
+        doubts.add_holds(self.unseen.holds_for_deleted());
         doubts.add_holds(stranded::holds(cib.root(), &doubts, options.fencing_enabled));
         let mut input = cib;
         corrections::drop_unfinished_shutdowns(&mut input, &doubts);
@@ -188,12 +189,12 @@ impl Planner {
         self.notable.update(&input);
         late_arrivals::claim_on_targets(&mut input, &self.notable, &doubts);
         if is_frozen {
-            doubts.hold_fencing_of(connection_hosts::contested(input.root(), &doubts));
+            doubts.hold_fencing_of(&connection_hosts::contested(input.root(), &doubts));
         } else if lacks_quorum
             && options.fencing_enabled
             && options.no_quorum != NoQuorumPolicy::Ignore
         {
-            doubts.hold_fencing_of(connection_hosts::hosted_elsewhere(input.root(), &doubts));
+            doubts.hold_fencing_of(&connection_hosts::hosted_elsewhere(input.root(), &doubts));
         }
         (input, doubts)
     }

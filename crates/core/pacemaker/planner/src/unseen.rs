@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use cib_status::{Held, Hold, NodeState, Selection, nodes};
+use cib_status::{Hold, NodeState, histories, nodes};
 use ha_xml::{Document, NodeRef};
 use sansio::mutant;
 use sched_model::{Cluster, UnpackOptions};
@@ -31,9 +31,19 @@ impl UnseenRemotes {
             nodes(cib).filter(|node| is_seen(*node)).map(NodeState::id).collect();
         let mut unseen = configured.clone();
         unseen.retain(|node| !seen.contains(node.as_str()) && !mutant::active("REM-27/remove"));
-        self.added.retain(|node| unseen.contains(node));
+        let is_recorded = |id: &str| histories(cib).any(|it| it.is_connection() && it.id() == id);
+        self.added
+            .retain(|node| unseen.contains(node) || !seen.contains(&**node) && is_recorded(node));
         self.configured = Some(configured);
         &unseen - &self.added
+    }
+
+    /// [PLAN-17] Holds the fencing of the nodes that were added and deleted again without ever being
+    /// connected. The scheduler knows such a node for as long as its connection has a history.
+    pub(crate) fn holds_for_deleted(&self) -> Vec<Hold> {
+        let deleted = self.configured.iter().flat_map(|it| self.added.difference(it));
+        let reason = "it was deleted before its first connection";
+        deleted.map(|node| Hold::for_fencing(node, reason, "No action is needed.")).collect()
     }
 }
 
@@ -52,13 +62,9 @@ pub(crate) fn holds(
     let applies = !unseen.is_empty()
         && cib.root().descendants().any(is_maintenance)
         && Cluster::unpack_with_options(cib, unpack_options).is_ok_and(has_no_host);
-    let hold = |node: &String| Hold {
-        held: Held::Fencing,
-        resources: Selection::Only(BTreeSet::new()),
-        node: node.clone(),
-        reason: "no node can connect to it while all are in maintenance".to_owned(),
-        remedy: "End the maintenance of a cluster node.".to_owned(),
-    };
+    let reason = "no node can connect to it while all are in maintenance";
+    let hold =
+        |node: &String| Hold::for_fencing(node, reason, "End the maintenance of a cluster node.");
     unseen.iter().filter(|_| applies).map(hold).collect()
 }
 
@@ -68,4 +74,45 @@ pub(crate) fn holds(
 fn is_seen(node: NodeState<'_>) -> bool {
     let is_tried = mutant::active("REM-27/weaken") && node.has_left();
     node.is_fenced().is_some() || is_tried
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::Planner;
+
+    fn cib(resources: &str, history: &str) -> Document {
+        let text = format!(
+            "<cib have-quorum='1'><configuration><crm_config/><nodes><node id='1' uname='n1'/></nodes>\
+             <resources><primitive id='f' class='stonith' type='fence_x'/>{resources}</resources>\
+             </configuration><status><node_state id='1' uname='n1' in_ccm='5' crmd='5' \
+             join='member' expected='member'><lrm><lrm_resources>{history}</lrm_resources></lrm>\
+             </node_state></status></cib>"
+        );
+        Document::parse(text.as_bytes()).unwrap()
+    }
+
+    #[test]
+    fn a_deleted_node_is_fenced_only_if_it_may_have_run_resources() {
+        let far = "id='far' class='ocf' provider='pacemaker' type='remote'";
+        let connection = format!("<primitive {far}/>");
+        let failed = format!(
+            "<lrm_resource {far}><lrm_rsc_op id='far_last_failure_0' operation_key='far_start_0' \
+             operation='start' interval='0' call-id='2' rc-code='1' op-status='2' \
+             transition-key='1:1:0:x'/></lrm_resource>"
+        );
+        let options = UnpackOptions { now: 100, ..UnpackOptions::default() };
+        let fencings = |first: &str| {
+            let mut planner = Planner::default();
+            planner.prepare(cib(first, ""), options);
+            planner.prepare(cib(&connection, ""), options);
+            let input = planner.prepare(cib("", &failed), options);
+            let cluster = Cluster::unpack_with_options(&input.cib, options).unwrap();
+            let plan = scheduler::Plan::make(cluster, Default::default());
+            let mut actions = crate::pending_actions(&plan).into_iter();
+            assert!(actions.any(|(_, it)| &*plan.actions[it].key == "far_stop_0"));
+            plan.node_changes().len()
+        };
+        assert_eq!([fencings(&connection), fencings("")], [1, 0]);
+    }
 }

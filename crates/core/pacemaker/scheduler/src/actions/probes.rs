@@ -45,14 +45,11 @@ impl ProbeScheduler<'_> {
     fn probe_nodes(&mut self) {
         for node in self.cluster.node_order.clone() {
             if !self.cluster[node].online {
-                // [SCHED-58] No probe is due on such a node.
-                let state = &self.cluster[node];
-                let is_removed =
-                    state.connection.is_some_and(|it| self.cluster[it].is(RscFlags::REMOVED));
-                let is_exempt =
-                    self.cluster.verdict.is_planned && (state.remote_was_fenced || is_removed);
+                // [SCHED-58]
+                let is_fenced =
+                    self.cluster.verdict.is_planned && self.cluster[node].remote_was_fenced;
                 if self.cluster.options.startup_probes
-                    && !is_exempt
+                    && !is_fenced
                     && (is_failed_remote(self.cluster, node) || is_hold_stuck(self.cluster, node))
                 {
                     self.cluster.fence_node(node, "the connection is unrecoverable", false);

@@ -240,21 +240,6 @@ fn a_fenced_remote_node_is_not_fenced_again_after_failed_connections() {
     assert!(!is_fenced(77, PLANNED));
 }
 
-/// [SCHED-58]
-#[test]
-fn a_deleted_remote_node_is_fenced_after_a_failed_start_only_if_it_has_resources() {
-    let is_fenced = |history: &str, planner| {
-        let small = TestCluster::of(1).fencing().resource(DEVICE).primitive("db", &[], "");
-        let small = small.history(0, connection("far", "start", 1)).status(&format!(
-            "<node_state id='far' uname='far' remote_node='true' in_ccm='0' node_fenced='0'>\
-             <lrm id='far'><lrm_resources>{history}</lrm_resources></lrm></node_state>"
-        ));
-        small.status(planner).actions().iter().any(|it| it.starts_with("stonith-far"))
-    };
-    assert_eq!([is_fenced("", ""), is_fenced("", PLANNED)], [true, false]);
-    assert!(is_fenced(&entry("db", "start", 0), PLANNED));
-}
-
 /// A single host with this latest result of the connection to `far`, which is down and not fenced.
 fn disconnected(far: &str, task: &str, rc: i32) -> TestCluster {
     TestCluster::of(1)
