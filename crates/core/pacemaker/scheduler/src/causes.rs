@@ -275,7 +275,7 @@ pub(crate) fn unavailable(cluster: &Cluster, node: NodeIdx) -> Cause {
         (held.as_str(), hold.map(|it| it.remedy.clone()))
     } else if details.unclean && cluster.can_fence(node) && !has_managed_resource(cluster) {
         let remedy = format!("End the maintenance, or run `stonith_admin --reboot {name}`.");
-        ("unclean, and will be fenced only once a resource is managed", Some(remedy))
+        ("unclean, but is not fenced while no resource is managed", Some(remedy))
     } else if details.unclean && cluster.can_fence(node) {
         ("unclean and will be fenced", None)
     } else if details.unclean && !cluster.quorate && !details.online {

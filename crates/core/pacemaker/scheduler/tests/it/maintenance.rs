@@ -194,5 +194,5 @@ fn a_lost_node_is_not_said_to_be_fenced_during_maintenance() {
     let plan = small.option("maintenance-mode", "true").plan();
     assert!(plan.node_changes().is_empty());
     let cause = plan.unavailability(plan.node_named("one").unwrap()).unwrap();
-    assert_eq!(cause.text, "one is unclean, and will be fenced only once a resource is managed");
+    assert_eq!(cause.text, "one is unclean, but is not fenced while no resource is managed");
 }

@@ -2,15 +2,13 @@
 //! this one compares the tools' reading of that CIB with the simulator's own.
 
 use sansio::observe::Node;
-use sched_model::{Cluster, RscFlags};
+use sched_model::{Cluster, RscFlags, UnpackOptions};
 
 use super::{Checker, Partition, Violation, is_in_maintenance};
-use crate::World;
 use crate::stacks::whole::generated::config::{Member, Role};
 use crate::stacks::whole::generated::replica::remote_name;
 
-pub(super) fn check(partition: &Partition<'_>, world: &World) -> Option<Violation> {
-    let view = partition.unpack_options(world);
+pub(super) fn check(partition: &Partition<'_>, view: UnpackOptions) -> Option<Violation> {
     let cib = planner::observed(partition.status.root().document(), view);
     let shown = Cluster::unpack_with_options(&cib, view).expect("the DC supports its feature set");
     partition.config.members().find_map(|member| {

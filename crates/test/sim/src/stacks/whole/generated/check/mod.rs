@@ -1,5 +1,5 @@
 //! The checkers. They derive what must hold from [`Truth`] and the configuration, without any of
-//! the scheduler's code. Only `display` and `prediction` run that code, in order to check it.
+//! the scheduler's code. Only `display`, `explanation` and `prediction` run that code, in order to check it.
 
 mod actions;
 mod availability;
@@ -8,6 +8,7 @@ mod causes;
 mod containers;
 mod display;
 mod exemptions;
+mod explanation;
 mod membership;
 mod placement;
 mod prediction;
@@ -17,6 +18,7 @@ mod status;
 
 use std::collections::BTreeSet;
 
+use inspect::diagnosis::Diagnosis;
 use sansio::observe::Node;
 use sched_model::UnpackOptions;
 
@@ -50,6 +52,7 @@ pub(super) enum Checker {
     Monitor,
     Prediction,
     Display,
+    Explanation,
     NeedlessFencing,
     NeedlessStop,
     Availability,
@@ -122,23 +125,30 @@ pub(super) fn at_rest(truth: &Truth, world: &World, quiet_since: u64) -> Vec<Vio
     }
     found.retain(|violation| !is_exempt(truth, violation));
     if found.is_empty() {
-        found.extend(partitions.iter().filter_map(|it| prediction::check(it, world)));
-        found.extend(partitions.iter().filter_map(|it| display::check(it, world)));
+        found.extend(partitions.iter().flat_map(|it| it.check_tools(world)));
         found.retain(|violation| !is_exempt(truth, violation));
     }
     found
 }
 
 impl<'a> Partition<'a> {
-    /// The settings with which a tool on the DC reads the CIB.
-    fn unpack_options(&self, world: &World) -> UnpackOptions {
+    /// Checks the answers of the tools on the DC.
+    fn check_tools(&self, world: &World) -> Vec<Violation> {
         let clock = world.clock(self.dc);
-        UnpackOptions {
+        let view = UnpackOptions {
             now: clock.wall.0 / 1_000_000_000,
             utc_offset_s: clock.utc_offset_s,
             patterns: Some(&system_libs::regex::PosixMatcher),
             ..UnpackOptions::default()
-        }
+        };
+        let diagnosis = Diagnosis::new(self.status.root().document(), view);
+        let diagnosis = diagnosis.expect("the DC supports its feature set");
+        let found = [
+            prediction::check(diagnosis.plan()),
+            display::check(self, view),
+            explanation::check(&diagnosis),
+        ];
+        found.into_iter().flatten().collect()
     }
 
     fn of(truth: &'a Truth, world: &'a World, dc: Node) -> Option<Self> {

@@ -2,18 +2,11 @@
 //! action. The scheduler is the subject of this check.
 
 use pcmk_types::Task;
-use sched_model::Cluster;
-use scheduler::{Plan, ScoreLogOptions};
+use scheduler::Plan;
 
-use super::{Checker, Partition, Violation};
-use crate::World;
+use super::{Checker, Violation};
 
-pub(super) fn check(partition: &Partition<'_>, world: &World) -> Option<Violation> {
-    let view = partition.unpack_options(world);
-    let input = planner::predicted(partition.status.root().document(), view);
-    let cluster = Cluster::unpack_with_options(&input, view);
-    let plan =
-        Plan::make(cluster.expect("the DC supports its feature set"), ScoreLogOptions::default());
+pub(super) fn check(plan: &Plan) -> Option<Violation> {
     let ready = plan.graph().synapses.iter().flat_map(|synapse| &synapse.actions);
     let (action, resource) =
         ready.filter_map(|it| Some((it, it.resource.as_ref()?))).find(|(it, _)| {
