@@ -88,3 +88,46 @@ fn a_clone_with_a_node_in_maintenance_waits_for_its_other_instances() {
     assert_eq!(restart("-T 100ms --restart -r c"), Some(124));
     assert_eq!(restart("-T 100ms --restart -r c -N n2"), Some(113));
 }
+
+#[test]
+fn an_interrupted_restart_restores_the_target_role() {
+    use std::io::{BufRead, BufReader};
+    use std::os::unix::process::ExitStatusExt;
+
+    use nix::sys::signal::{Signal, kill};
+
+    let place = place();
+    let mut command = place.command_of("crm_resource");
+    command.args(words("-T 1h --restart -r g1")).stdout(std::process::Stdio::piped());
+    let mut child = command.spawn().unwrap();
+    let mut lines = BufReader::new(child.stdout.take().unwrap()).lines().map_while(Result::ok);
+    assert!(lines.any(|line| line.starts_with("Waiting for")));
+    kill(nix::unistd::Pid::from_raw(child.id().cast_signed()), Signal::SIGTERM).unwrap();
+    assert!(lines.any(|line| line.starts_with("Deleted 'g1' option")));
+    assert_eq!(child.wait().unwrap().signal(), Some(Signal::SIGTERM as i32));
+    assert!(!place.run("cibadmin", &words("-Q -o resources"), "").out.contains("stopped"));
+}
+
+#[test]
+fn the_target_role_of_a_cloned_group_overrides_that_of_its_members() {
+    for name in ["c", "y"] {
+        let place = place();
+        let resource = |line: &str| place.run("crm_resource", &words(line), "");
+        assert_eq!(resource("-r y1 --meta -p target-role -v Started").code, Some(0));
+        let restart = resource(&format!("-T 100ms --restart -r {name}"));
+        assert!(
+            restart
+                .out
+                .contains("id=y1-meta_attributes-target-role name=target-role value=stopped"),
+            "{restart:?}"
+        );
+        assert_eq!(resource("-r y1 --meta -g target-role").out, "Started\n");
+        assert!(!place.run("cibadmin", &words("-Q -o resources"), "").out.contains("stopped"));
+    }
+}
+
+#[test]
+fn a_cloned_primitive_is_not_banned_from_an_arbitrary_node() {
+    let did = place().run("crm_resource", &words("--ban -r k1"), "");
+    assert!(did.code == Some(64) && did.err.contains("active in 2 locations"), "{did:?}");
+}

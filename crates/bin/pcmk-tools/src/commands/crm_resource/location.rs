@@ -87,8 +87,10 @@ fn ban_current(
     args: &Args,
     output: &mut Output,
 ) -> Result<(), CommandError> {
-    let rsc = session.resource()?;
-    let cluster = &session.cluster;
+    let (cluster, named) = (&session.cluster, session.resource()?);
+    // The name of a cloned resource has selected an arbitrary instance.
+    let top = cluster.uber_parent(named);
+    let rsc = if cluster.is_anonymous_clone(top) && !cluster.is_bundled(top) { top } else { named };
     let active = cluster.active_count(rsc);
     let node = if active == 1 {
         cluster.current_node(rsc)

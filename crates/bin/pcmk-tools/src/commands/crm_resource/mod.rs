@@ -26,6 +26,7 @@ mod query;
 mod query_xml;
 mod restart;
 mod session;
+mod signals;
 mod template;
 mod units;
 mod validate;

@@ -368,6 +368,7 @@ impl Editor<'_> {
     ///
     /// - For a clone or its child, it is the child if that has the attribute, and else the clone.
     /// - Any other resource is changed together with those of its members that have the attribute.
+    ///   For `target-role`, so is a cloned group, because a member's own role would prevail.
     fn choose_targets(
         &mut self,
         rsc: RscIdx,
@@ -378,36 +379,51 @@ impl Editor<'_> {
         if self.force {
             return vec![rsc];
         }
+        let root = match self.target_in_clone(rsc, resource, selector, verb) {
+            Some(target) if selector.name != "target-role" => return vec![target],
+            target => target.unwrap_or(rsc),
+        };
+        let mut targets = Vec::new();
+        self.collect_targets(root, selector, true, &mut targets);
+        targets
+    }
+
+    /// The clone or its child, if `rsc` is one of the two.
+    fn target_in_clone(
+        &mut self,
+        rsc: RscIdx,
+        resource: &str,
+        selector: Selector<'_>,
+        verb: &str,
+    ) -> Option<RscIdx> {
         let name = selector.name;
         let is_clone = |cluster: &Cluster, rsc: RscIdx| cluster[rsc].kind() == ResourceKind::Clone;
         let cluster = &self.session.cluster;
         if let Some(parent) = cluster[rsc].parent.filter(|parent| is_clone(cluster, *parent)) {
             let id = cluster[parent].id.to_string();
             if self.has_attribute(resource, selector) {
-                return vec![rsc];
+                return Some(rsc);
             }
             self.output.info(&format!(
                 "Performing {verb} of '{name}' on '{id}', the parent of '{resource}'"
             ));
-            return vec![parent];
+            return Some(parent);
         }
         if cluster[rsc].parent.is_none() && is_clone(cluster, rsc) {
             let child = cluster[rsc].children.first().copied();
             let child = child.filter(|child| cluster[*child].kind() == ResourceKind::Primitive);
-            let Some(child) = child else { return vec![rsc] };
+            let Some(child) = child else { return Some(rsc) };
             let id = clone_strip(&cluster[child].id).to_owned();
             if !self.has_attribute(&id, selector) {
-                return vec![rsc];
+                return Some(rsc);
             }
             self.output.info(&format!(
                 "A value for '{name}' already exists in child '{id}', performing {verb} on that \
                  instead of '{resource}'"
             ));
-            return vec![child];
+            return Some(child);
         }
-        let mut targets = Vec::new();
-        self.collect_targets(rsc, selector, true, &mut targets);
-        targets
+        None
     }
 
     /// Adds the descendants of `rsc` that have the attribute, and then `rsc` if it has the

@@ -19,7 +19,8 @@ use super::args::Args;
 use super::error::{CommandError, EAGAIN, ENXIO, ETIME};
 use super::execute::action_timeout_ms;
 use super::poller::Poller;
-use super::session::{Session, unpack};
+use super::session::{Session, current_unpack_options, unpack};
+use super::signals::DeferredSignals;
 use super::{location, parameters};
 use crate::output::Output;
 use crate::resources::{BaseNameMatch, find};
@@ -27,8 +28,20 @@ use crate::resources::{BaseNameMatch, find};
 const TARGET_ROLE: &str = "target-role";
 /// The delay before the first check of the starts, which is the same as upstream's.
 const START_CHECK_DELAY: Duration = Duration::from_secs(2);
-/// The time that the cluster gets in addition to the longest stop timeout.
+/// The time that the cluster gets in addition to the longest timeout.
 const TIMEOUT_MARGIN: Duration = Duration::from_secs(5);
+
+/// One of the two waits of a restart.
+struct Phase {
+    /// Its name in the message of a timeout.
+    name: &'static str,
+    /// The actions that a resource may need in it.
+    tasks: &'static [Task],
+}
+
+const STOPS: Phase = Phase { name: "shutdown", tasks: &[Task::Stop] };
+/// The stop follows a start that has failed.
+const STARTS: Phase = Phase { name: "restart", tasks: &[Task::Start, Task::Stop, Task::Promote] };
 
 pub(super) fn restart(
     session: &mut Session,
@@ -66,7 +79,8 @@ pub(super) fn restart(
     } else {
         clone_strip(&id).to_owned()
     };
-    let mut restart = Restart { session, args, output, rsc, id, config_id, host, uses_ban };
+    let mut restart =
+        Restart { session, args, output, rsc, id, config_id, host, uses_ban, signals: None };
     Ok(restart.run()?)
 }
 
@@ -84,6 +98,8 @@ struct Restart<'a> {
     host: Option<String>,
     /// Whether the resource is stopped by a ban from `host`, and not by its target role.
     uses_ban: bool,
+    /// Set while the configuration has the temporary change.
+    signals: Option<DeferredSignals>,
 }
 
 /// What has to be restored to let the resource start again.
@@ -98,12 +114,13 @@ impl Restart<'_> {
     fn run(&mut self) -> Result<(), ReturnCode> {
         let active = self.active_ids(&self.session.cluster, self.host.as_deref());
         let (started, instances) = (self.count_started(), count_active(&self.session.cluster));
+        self.signals = DeferredSignals::new().ok();
         let saved = self.request_stop().inspect_err(|code| self.print_failure("set", *code))?;
         let stopped = self.wait_for_stops(&active, instances);
         // The configuration is restored even if the resource has not stopped.
-        let restored = self.restore(saved);
-        stopped?;
-        restored.inspect_err(|code| self.print_failure("unset", *code))?;
+        let restored = self.restore(saved).inspect_err(|code| self.print_failure("unset", *code));
+        self.signals = None;
+        stopped.and(restored)?;
         self.wait_for_starts(&active, started)
     }
 
@@ -163,16 +180,11 @@ impl Restart<'_> {
         let remaining = difference(active_before, &staying);
         if remaining.is_empty() && count_active(&predicted) < instances_before {
             // A clone stays active if one of its nodes is in maintenance, but its other instances stop.
-            return self.wait_for(
-                vec![self.id.clone()],
-                "Could not complete shutdown of",
-                |restart| {
-                    restart.reload("were stopped")?;
-                    let is_stopping =
-                        count_active(&restart.session.cluster) > count_active(&predicted);
-                    Ok(Vec::from_iter(is_stopping.then(|| restart.id.clone())))
-                },
-            );
+            return self.wait_for(vec![self.id.clone()], &STOPS, |restart| {
+                restart.reload("were stopped")?;
+                let is_stopping = count_active(&restart.session.cluster) > count_active(&predicted);
+                Ok(Vec::from_iter(is_stopping.then(|| restart.id.clone())))
+            });
         }
         if remaining.is_empty() {
             self.output.error(&format!(
@@ -184,14 +196,14 @@ impl Restart<'_> {
         }
         self.output.info(&format!("Waiting for {} resources to stop:", remaining.len()));
         self.print_ids(&remaining);
-        self.wait_for(remaining, "Could not complete shutdown of", |restart| {
+        self.wait_for(remaining, &STOPS, |restart| {
             restart.reload("were stopped")?;
             let active = restart.active_ids(&restart.session.cluster, restart.host.as_deref());
             Ok(difference(&active, &staying))
         })
     }
 
-    /// Waits until the resources that were active before the restart are active on any node, and
+    /// Waits until the resources that were active before the restart have started on any node, and
     /// the stopped instances are back. `started_before` is the result of [`Self::count_started`].
     fn wait_for_starts(
         &mut self,
@@ -202,45 +214,58 @@ impl Restart<'_> {
         let remaining = difference(active_before, &active);
         self.output.info(&format!("Waiting for {} resources to start again:", remaining.len()));
         self.print_ids(&remaining);
-        // A pending start already counts as active, so give a start that fails at once time to fail.
+        let cluster = &self.session.cluster;
+        let own = Some(&*cluster[cluster.outermost(self.rsc)].id).filter(|_| remaining.is_empty());
+        let stopped = [remaining, Vec::from_iter(own.map(str::to_owned))].concat();
         std::thread::sleep(START_CHECK_DELAY);
-        self.wait_for(remaining, "Could not complete restart of", |restart| {
+        self.wait_for(stopped.clone(), &STARTS, |restart| {
             restart.reload("were started")?;
             let cluster = &restart.session.cluster;
-            let remaining = difference(active_before, &restart.active_ids(cluster, None));
+            let mut active = restart.active_ids(cluster, None);
+            let unsettled = unsettled_among(cluster, &stopped);
+            active.retain(|id| !unsettled.contains(id));
+            let remaining = difference(active_before, &active);
             // A clone stays active on other nodes. Its instance returns to this node, or has moved
             // to a spare one. A bundle is active as soon as its first container is.
             let is_on_host = || {
                 let clone = cluster.uber_parent(restart.rsc);
                 !restart.uses_ban || is_active_on(cluster, clone, restart.host.as_deref())
             };
-            let is_back = restart.count_started() >= started_before
-                || !cluster.is_bundled(restart.rsc) && is_on_host();
+            let is_back = unsettled.is_empty()
+                && (restart.count_started() >= started_before
+                    || !cluster.is_bundled(restart.rsc) && is_on_host());
             Ok(if remaining.is_empty() && !is_back { vec![restart.id.clone()] } else { remaining })
         })
     }
 
     /// Calls `poll` until no resource remains. Fails after `--timeout`, or without that option if
-    /// the number of remaining resources has not changed within their longest stop timeout.
+    /// the number of remaining resources has not changed within their longest timeout.
     fn wait_for(
         &mut self,
         mut remaining: Vec<String>,
-        failure: &str,
+        phase: &Phase,
         poll: impl Fn(&mut Self) -> Result<Vec<String>, ReturnCode>,
     ) -> Result<(), ReturnCode> {
         let deadline = self.args.timeout().map(|timeout| Instant::now() + timeout);
         let mut poller = Poller::new(self.args.quiet);
         while !remaining.is_empty() {
             let count_before = remaining.len();
-            let round_end = Instant::now() + self.round_timeout(&remaining);
+            let round_end = Instant::now() + self.round_timeout(&remaining, phase);
             let round_end = deadline.unwrap_or(round_end);
             while !remaining.is_empty() && Instant::now() < round_end {
                 poller.pause(&remaining);
+                if self.signals.as_ref().is_some_and(DeferredSignals::has_arrived) {
+                    let id = &self.id;
+                    self.output.error(&format!("Interrupted. The cluster will start {id} again."));
+                    return Err(EAGAIN);
+                }
                 remaining = poll(self)?;
             }
             if count_before == remaining.len() || (deadline.is_some() && !remaining.is_empty()) {
-                let (id, count) = (&self.id, remaining.len());
-                self.output.error(&format!("{failure} {id}, {count} resources remaining"));
+                let (name, id, count) = (phase.name, &self.id, remaining.len());
+                self.output.error(&format!(
+                    "Could not complete {name} of {id}, {count} resources remaining"
+                ));
                 self.print_ids(&remaining);
                 return Err(ETIME);
             }
@@ -248,11 +273,11 @@ impl Restart<'_> {
         Ok(())
     }
 
-    /// How long it may take until at least one of these resources has stopped.
-    fn round_timeout(&self, ids: &[String]) -> Duration {
+    /// How long it may take until at least one of these resources has completed the phase.
+    fn round_timeout(&self, ids: &[String], phase: &Phase) -> Duration {
         let cluster = &self.session.cluster;
         let found = ids.iter().filter_map(|id| find(cluster, id, BaseNameMatch::Never));
-        let longest_ms = found.map(|rsc| stop_timeout_ms(cluster, rsc)).max().unwrap_or(0);
+        let longest_ms = found.map(|rsc| timeout_ms(cluster, rsc, phase.tasks)).max().unwrap_or(0);
         Duration::from_millis(longest_ms) + TIMEOUT_MARGIN
     }
 
@@ -367,9 +392,56 @@ fn difference(ids: &[String], excluded: &[String]) -> Vec<String> {
     ids.iter().filter(|id| !excluded.contains(id)).cloned().collect()
 }
 
-/// The stop timeout of a primitive, or the longest one in a collective resource.
-fn stop_timeout_ms(cluster: &Cluster, rsc: RscIdx) -> u64 {
+/// The sum of a primitive's timeouts for `tasks`, or the longest one in a collective resource.
+fn timeout_ms(cluster: &Cluster, rsc: RscIdx, tasks: &[Task]) -> u64 {
     let children = &cluster[rsc].children;
-    let longest = children.iter().map(|child| stop_timeout_ms(cluster, *child)).max();
-    longest.unwrap_or_else(|| action_timeout_ms(cluster, rsc, &Task::Stop))
+    let longest = children.iter().map(|child| timeout_ms(cluster, *child, tasks)).max();
+    let own = tasks.iter().filter(|it| **it != Task::Promote || cluster.top_is_promotable(rsc));
+    longest.unwrap_or_else(|| own.map(|task| action_timeout_ms(cluster, rsc, task)).sum())
+}
+
+/// Those of `ids` that have failed, or have a start or promotion pending or planned. Such a resource
+/// can already count as active.
+fn unsettled_among(cluster: &Cluster, ids: &[String]) -> Vec<String> {
+    let input = unpack(planner::predicted(&cluster.document, current_unpack_options()));
+    let plan = crate::planning::plan(
+        input.unwrap_or_else(|_| cluster.clone()),
+        ScoreLogOptions::default(),
+    );
+    let is_rising = |task: &Task| matches!(task, Task::Start | Task::Promote);
+    let actions = planner::pending_actions(&plan).into_iter().map(|(_, it)| &plan.actions[it]);
+    let planned = Vec::from_iter(actions.filter(|it| is_rising(&it.task)).filter_map(|it| it.rsc));
+    let is_unsettled = |rsc: RscIdx| {
+        plan[rsc].flags.contains(RscFlags::FAILED | RscFlags::MANAGED)
+            || plan[rsc].pending_task.as_ref().is_some_and(is_rising)
+            || planned.contains(&rsc)
+    };
+    let members = |id: &str| find(&plan, id, BaseNameMatch::Anonymous).map(|it| plan.members(it));
+    ids.iter().filter(|id| members(id).into_iter().flatten().any(is_unsettled)).cloned().collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_resource_has_not_started_while_its_start_is_pending_or_has_failed() {
+        for (status, rc, is_unsettled) in [(0, 0, false), (-1, 193, true), (0, 1, true)] {
+            let cib = format!(
+                "<cib validate-with='pacemaker-3.9' epoch='1' num_updates='0' admin_epoch='0' \
+                 have-quorum='1'><configuration><crm_config><cluster_property_set id='o'><nvpair \
+                 id='s' name='stonith-enabled' value='false'/></cluster_property_set></crm_config>\
+                 <nodes><node id='1' uname='n1'/></nodes><resources><primitive id='a' class='lsb' \
+                 type='a'/></resources><constraints/></configuration><status><node_state id='1' \
+                 uname='n1' in_ccm='5' crmd='5' join='member' expected='member'><lrm id='1'>\
+                 <lrm_resources><lrm_resource id='a' class='lsb' type='a'><lrm_rsc_op id='a_last_0' \
+                 operation_key='a_start_0' operation='start' interval='0' call-id='2' rc-code='{rc}' \
+                 op-status='{status}' op-digest='f2317cad3d54cec5d7d7aa7d0bf35cf8' \
+                 transition-key='1:1:0:x'/></lrm_resource></lrm_resources></lrm></node_state></status></cib>"
+            );
+            let cluster = Cluster::unpack(&Document::parse(cib.as_bytes()).unwrap(), 100, false);
+            let unsettled = unsettled_among(&cluster.unwrap(), &["a".to_owned()]);
+            assert_eq!(!unsettled.is_empty(), is_unsettled, "{rc}");
+        }
+    }
 }
