@@ -3,6 +3,13 @@
 //! With a CIB file no resource ever stops, so each restart times out. It then cleans up in the same
 //! way as after a success.
 
+use std::io::{BufRead, BufReader};
+use std::os::unix::process::ExitStatusExt;
+use std::process::Stdio;
+
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
+
 use crate::beside::{Sandbox, Side, words};
 
 fn place() -> Sandbox {
@@ -89,23 +96,42 @@ fn a_clone_with_a_node_in_maintenance_waits_for_its_other_instances() {
     assert_eq!(restart("-T 100ms --restart -r c -N n2"), Some(113));
 }
 
-#[test]
-fn an_interrupted_restart_restores_the_target_role() {
-    use std::io::{BufRead, BufReader};
-    use std::os::unix::process::ExitStatusExt;
-
-    use nix::sys::signal::{Signal, kill};
-
+/// Restarts g1, calls `meanwhile` during the wait for its stop, and then terminates the tool. Returns
+/// the `target-role` of g1 afterwards.
+fn role_after_interruption(meanwhile: impl Fn(&Sandbox)) -> String {
     let place = place();
     let mut command = place.command_of("crm_resource");
-    command.args(words("-T 1h --restart -r g1")).stdout(std::process::Stdio::piped());
+    command.args(words("-T 1h --restart -r g1")).stdout(Stdio::piped());
     let mut child = command.spawn().unwrap();
     let mut lines = BufReader::new(child.stdout.take().unwrap()).lines().map_while(Result::ok);
     assert!(lines.any(|line| line.starts_with("Waiting for")));
-    kill(nix::unistd::Pid::from_raw(child.id().cast_signed()), Signal::SIGTERM).unwrap();
-    assert!(lines.any(|line| line.starts_with("Deleted 'g1' option")));
+    meanwhile(&place);
+    kill(Pid::from_raw(child.id().cast_signed()), Signal::SIGTERM).unwrap();
     assert_eq!(child.wait().unwrap().signal(), Some(Signal::SIGTERM as i32));
-    assert!(!place.run("cibadmin", &words("-Q -o resources"), "").out.contains("stopped"));
+    place.run("crm_resource", &words("-r g1 --meta -g target-role"), "").out
+}
+
+#[test]
+fn an_interrupted_restart_restores_the_target_role() {
+    assert_eq!(role_after_interruption(|_| {}), "");
+}
+
+#[test]
+fn a_restart_keeps_a_target_role_that_was_set_meanwhile() {
+    let disable = |place: &Sandbox| {
+        let line = words("-r g1 --meta -p target-role -v Stopped");
+        assert_eq!(place.run("crm_resource", &line, "").code, Some(0));
+    };
+    assert_eq!(role_after_interruption(disable), "Stopped\n");
+}
+
+#[test]
+fn a_resource_that_is_being_stopped_is_not_restarted() {
+    let place = place();
+    let resource = |line: &str| place.run("crm_resource", &words(line), "");
+    assert_eq!(resource("-r g1 --meta -p target-role -v stopped").code, Some(0));
+    let did = resource("-T 100ms --restart -r g1");
+    assert!(did.code != Some(0) && did.err.contains("already being stopped"), "{did:?}");
 }
 
 #[test]
@@ -130,4 +156,13 @@ fn the_target_role_of_a_cloned_group_overrides_that_of_its_members() {
 fn a_cloned_primitive_is_not_banned_from_an_arbitrary_node() {
     let did = place().run("crm_resource", &words("--ban -r k1"), "");
     assert!(did.code == Some(64) && did.err.contains("active in 2 locations"), "{did:?}");
+}
+
+#[test]
+fn a_cloned_primitive_runs_on_the_node_of_each_instance() {
+    let place = place();
+    for node in ["n1", "n2"] {
+        let did = place.run("crm_resource", &words(&format!("--why -r k1 -N {node}")), "");
+        assert!(did.out.contains(&format!(" is running on host {node}")), "{did:?}");
+    }
 }

@@ -116,6 +116,28 @@ fn a_ban_with_a_lifetime_has_the_role_of_the_latest_command() {
 }
 
 #[test]
+fn an_ambiguous_deletion_of_an_attribute_fails() {
+    let place = place(CIB);
+    for set in ["one", "two"] {
+        assert_eq!(
+            run(&place, &format!("crm_attribute -s {set} -n batch-limit -v 1")).code,
+            Some(0)
+        );
+    }
+    let did = run(&place, "crm_attribute -n batch-limit --delete");
+    assert_eq!((did.code, did.files["cib.xml"].matches("\"batch-limit\"").count()), (Some(109), 2));
+}
+
+#[test]
+fn crm_standby_prints_the_setting_that_is_in_effect() {
+    let place = place(CIB);
+    for (options, expected) in [("-v off", "off\n"), ("-v on -l reboot", "on\n")] {
+        assert_eq!(run(&place, &format!("crm_standby -N n2 {options}")).code, Some(0));
+        assert_eq!(run(&place, "crm_standby -N n2 -G -q").out, expected);
+    }
+}
+
+#[test]
 fn xml_file_can_be_standard_input() {
     let place = place(CIB);
     let other = CIB.replace("\"cl\"", "\"piped\"").replace("ticket=\"t\"", "ticket=\"piped\"");

@@ -74,7 +74,7 @@ impl fmt::Display for RepeatedStarts {
 /// Finds the last change of the resource or node `name` at or before `at`.
 pub(super) fn search(name: &str, at: Option<i64>) -> Result<Decisions, InspectError> {
     let (at, began, mut found) = (at.unwrap_or(i64::MAX), Instant::now(), Decisions::default());
-    let (mut is_newest, mut damaged) = (true, Vec::new());
+    let (mut is_newest, mut damaged, mut later_epoch) = (true, Vec::new(), None);
     for (modified, file) in newest_first(Path::new(schedulerd::INPUT_DIR))?
         .into_iter()
         .filter(|(modified, _)| modified - WRITE_DELAY_S <= at)
@@ -98,7 +98,11 @@ pub(super) fn search(name: &str, at: Option<i64>) -> Result<Decisions, InspectEr
         let subjects = diagnosis.subjects(name);
         let changed: Vec<Subject> =
             subjects.iter().copied().filter(|it| diagnosis.is_changed(*it)).collect();
+        if later_epoch.is_some_and(|later| is_undone(&diagnosis, &changed, later)) {
+            break;
+        }
         if !changed.is_empty() {
+            later_epoch = Some(epoch(&input));
             diagnosis.find_changed_parameters(before(&file));
             if found.change.is_empty() {
                 found.repeated_starts = repeated_starts(&diagnosis, &changed, &file);
@@ -132,6 +136,19 @@ pub(super) fn search(name: &str, at: Option<i64>) -> Result<Decisions, InspectEr
         format!("{} of the inputs could not be read, such as {}", damaged.len(), file.display())
     }));
     Ok(found)
+}
+
+fn epoch(cib: &Document) -> u64 {
+    cib.root().attr("epoch").and_then(|it| it.parse().ok()).unwrap_or(0)
+}
+
+/// Whether a transition leaves the subjects stopped, and the configuration has changed before the
+/// one that starts them. That start then has a cause of its own.
+fn is_undone(diagnosis: &Diagnosis, subjects: &[Subject], later_epoch: u64) -> bool {
+    let plan = diagnosis.plan();
+    let runs =
+        |it: &Subject| matches!(it, Subject::Resource(rsc) if plan.final_node(*rsc).is_some());
+    epoch(&plan.document) != later_epoch && !subjects.iter().any(runs)
 }
 
 fn repeated_starts(
@@ -194,4 +211,32 @@ pub(super) fn newest_first(directory: &Path) -> Result<Vec<(i64, PathBuf)>, Insp
     let mut files: Vec<_> = files.collect();
     files.sort();
     Ok(files.into_iter().rev().map(|(modified, _, _, path)| (modified, path)).collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_stop_does_not_explain_a_start_after_a_change_of_the_configuration() {
+        for (role, later_epoch, expected) in
+            [("Stopped", 8, true), ("Stopped", 7, false), ("Started", 8, false)]
+        {
+            let cib = format!(
+                "<cib epoch='7' have-quorum='1'><configuration><crm_config><cluster_property_set id='o'>\
+                 <nvpair id='f' name='stonith-enabled' value='false'/></cluster_property_set></crm_config>\
+                 <nodes><node id='1' uname='n1'/></nodes><resources><primitive id='a' class='lsb' type='a'>\
+                 <meta_attributes id='m'><nvpair id='r' name='target-role' value='{role}'/></meta_attributes>\
+                 </primitive></resources></configuration><status><node_state id='1' uname='n1' in_ccm='5' \
+                 crmd='5' join='member' expected='member'/></status></cib>"
+            );
+            let cib = Document::parse(cib.as_bytes()).unwrap();
+            let diagnosis = Diagnosis::new(&cib, UnpackOptions::default()).unwrap();
+            assert_eq!(
+                is_undone(&diagnosis, &diagnosis.subjects("a"), later_epoch),
+                expected,
+                "{role}"
+            );
+        }
+    }
 }

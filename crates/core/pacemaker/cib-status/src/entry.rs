@@ -47,6 +47,11 @@ impl<'a> Entry<'a> {
             && self.0.attr(MAY_BE_PROMOTED) == Some("true")
     }
 
+    /// [CLAIM-17] Whether this failed stop has followed a demotion, or is of an unpromoted instance.
+    pub fn is_stop_after_demotion(self) -> bool {
+        self.task() == Task::Stop && self.0.attr(MAY_BE_PROMOTED) == Some("false")
+    }
+
     /// The element as an entry, if it is one.
     pub fn of(element: NodeRef<'a>) -> Option<Self> {
         (element.is_element() && element.is(Self::ELEMENT)).then_some(Self(element))

@@ -171,6 +171,11 @@ impl HistoryEntry {
         cib_status::Entry(self.element.get()).is_stop_without_demotion()
     }
 
+    /// [CLAIM-17] Whether this is the failed stop of an instance that is known not to be promoted.
+    pub(crate) fn is_stop_after_demotion(&self) -> bool {
+        cib_status::Entry(self.element.get()).is_stop_after_demotion()
+    }
+
     /// The number of the transition that requested the operation, and the UUID of its DC.
     fn transition(&self) -> Option<(i64, String)> {
         let (_, transition, _, uuid) = parse_transition_key(key_of_magic(self.magic()?)?)?;

@@ -127,7 +127,7 @@ pub(crate) fn target_role(cluster: &Cluster, rsc: RscIdx, role: Role) -> Option<
         format!("the target-role of {id} is {word}")
     };
     let goal = if role == Role::Stopped { "start it" } else { "allow promotion" };
-    let remedy = set_meta_remedy(goal, id, "target-role", "Started");
+    let remedy = set_meta_remedy(cluster, goal, holder, ("target-role", "Started"));
     Some(Cause::new("role", text).with_resource_origin(cluster, rsc).with_remedy(remedy))
 }
 
@@ -143,8 +143,33 @@ fn meta_owner(
     lineage(cluster, rsc).take_while(|rsc| cluster[*rsc].meta(name).is_some_and(&matches)).last()
 }
 
-fn set_meta_remedy(goal: &str, id: &str, name: &str, value: &str) -> String {
-    format!("To {goal}, run `crm_resource -r {id} --meta -p {name} -v {value}`.")
+/// The advice to change a meta-attribute of `holder`. Without `--force`, the command would also
+/// overwrite the values that the members of a group have themselves.
+fn set_meta_remedy(
+    cluster: &Cluster,
+    goal: &str,
+    holder: RscIdx,
+    (name, value): (&str, &str),
+) -> String {
+    let id = &*cluster[holder].def.id;
+    let resources =
+        cluster.document.root().child("configuration").and_then(|it| it.child("resources"));
+    let mut all = resources.into_iter().flat_map(ha_xml::NodeRef::descendants);
+    let inside =
+        all.find(|it| it.xml_id() == Some(id)).into_iter().flat_map(ha_xml::NodeRef::descendants);
+    let members =
+        inside.filter(|it| it.is("primitive") && it.parent().is_some_and(|it| it.is("group")));
+    let mut pairs =
+        members.filter(|it| it.xml_id() != Some(id)).flat_map(ha_xml::NodeRef::descendants);
+    let force = if pairs.any(|it| it.attr("name") == Some(name)) { " --force" } else { "" };
+    format!("To {goal}, run `crm_resource -r {id} --meta -p {name} -v {value}{force}`.")
+}
+
+/// Whether a resource has monitors, and all are disabled, as after `pcs resource unmanage --monitor`.
+pub fn has_only_disabled_monitors(cluster: &Cluster, rsc: RscIdx) -> bool {
+    let ops = cluster[rsc].def.ops.iter();
+    let mut monitors = ops.filter(|op| op.interval_ms > 0).peekable();
+    monitors.peek().is_some() && monitors.all(|op| !op.enabled)
 }
 
 pub(crate) fn stop_all(cluster: &Cluster) -> Cause {
@@ -226,7 +251,11 @@ pub(crate) fn unmanaged(cluster: &Cluster, rsc: RscIdx) -> Cause {
         if let Some(holder) = owners.clone().find_map(holder_of) {
             let id: &str = &cluster[holder].def.id;
             let subject = if holder == rsc { "it" } else { id };
-            let remedy = set_meta_remedy("manage it again", id, name, &(!value).to_string());
+            let setting = (name, &*(!value).to_string());
+            let mut remedy = set_meta_remedy(cluster, "manage it again", holder, setting);
+            if has_only_disabled_monitors(cluster, rsc) {
+                remedy += " Its monitors have enabled=false, so enable them too.";
+            }
             return cause(&format!("{subject} is unmanaged ({name}={value})")).with_remedy(remedy);
         }
     }

@@ -165,7 +165,7 @@ fn delete(
         Err(AttributeError::Code(ENXIO)) => return Ok(()),
         Err(AttributeError::Several(pairs)) => {
             print_ambiguous(selector, &pairs, output);
-            return Ok(());
+            return Err(ENOTUNIQ);
         }
         Err(AttributeError::Code(code) | AttributeError::Refused(code, ..)) => return Err(code),
     };

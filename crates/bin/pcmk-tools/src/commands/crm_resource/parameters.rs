@@ -93,12 +93,17 @@ pub(super) fn own_meta_values(
     let targets = editor.choose_targets(rsc, resource, Selector::meta(name), "update");
     let with_value = |rsc: RscIdx| {
         let id = clone_strip(&session.cluster[rsc].id).to_owned();
-        let pair = format!("meta_attributes/nvpair[@name='{name}']");
-        let xpath = format!("/cib/configuration/resources//*[@id=\"{id}\"]/{pair}");
-        let found = query_xpath(&mut session.cib, &xpath).ok();
-        (id, found.and_then(|found| found.root().attr("value").map(str::to_owned)))
+        let value = own_meta_value(session, &id, name);
+        (id, value)
     };
     targets.into_iter().map(with_value).collect()
+}
+
+/// The value that the resource with this ID sets itself in the present CIB.
+pub(super) fn own_meta_value(session: &mut Session, id: &str, name: &str) -> Option<String> {
+    let pair = format!("meta_attributes/nvpair[@name='{name}']");
+    let xpath = format!("/cib/configuration/resources//*[@id=\"{id}\"]/{pair}");
+    query_xpath(&mut session.cib, &xpath).ok()?.root().attr("value").map(str::to_owned)
 }
 
 /// Selects the `nvpair` of an attribute among those of a resource.

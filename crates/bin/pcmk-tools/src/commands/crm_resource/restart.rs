@@ -12,7 +12,7 @@ use pcmk_types::Task;
 use pcmk_types::codes::ReturnCode;
 use pcmk_types::key::clone_strip;
 use planner::simulation::SimulatedCib;
-use sched_model::{Cluster, LocationKind, ResourceKind, RscFlags, RscIdx};
+use sched_model::{Cluster, LocationKind, ResourceKind, Role, RscFlags, RscIdx};
 use scheduler::ScoreLogOptions;
 
 use super::args::Args;
@@ -26,6 +26,8 @@ use crate::output::Output;
 use crate::resources::{BaseNameMatch, find};
 
 const TARGET_ROLE: &str = "target-role";
+/// Upstream writes the role in lower case for a restart, and nowhere else.
+const STOPPED: &str = "stopped";
 /// The delay before the first check of the starts, which is the same as upstream's.
 const START_CHECK_DELAY: Duration = Duration::from_secs(2);
 /// The time that the cluster gets in addition to the longest timeout.
@@ -62,12 +64,21 @@ pub(super) fn restart(
         output.error(&format!("{name} is a bundle node. To restart its replica, name its host."));
         return Err(ENXIO.into());
     }
+    if cluster[rsc].is(RscFlags::BLOCKED) {
+        let id = &cluster[rsc].def.id;
+        output.error(&format!("{id} is blocked and cannot be restarted. Run `systole why {id}`."));
+        return Err(EAGAIN.into());
+    }
     if !cluster[rsc].is(RscFlags::MANAGED) {
         output.error("Unmanaged resources cannot be restarted.");
         return Err(EAGAIN.into());
     }
     let parent = cluster.uber_parent(named);
     let id = cluster[rsc].id.to_string();
+    if is_disabled(cluster, rsc) {
+        output.error(&format!("{id} is already being stopped or restarted."));
+        return Err(EAGAIN.into());
+    }
     let is_replicated = matches!(cluster[rsc].kind(), ResourceKind::Clone | ResourceKind::Bundle);
     // A target role would stop the instances on all nodes.
     let uses_ban =
@@ -138,8 +149,7 @@ impl Restart<'_> {
         }
         let target = (self.rsc, &*self.config_id);
         let roles = parameters::own_meta_values(self.session, target, TARGET_ROLE, self.args.force);
-        // Upstream writes the role in lower case here, and nowhere else.
-        self.set_target_role(Some("stopped"))?;
+        self.set_target_role(Some(STOPPED))?;
         Ok(SavedConfig::TargetRoles(roles))
     }
 
@@ -149,13 +159,19 @@ impl Restart<'_> {
     }
 
     fn restore(&mut self, saved: SavedConfig) -> Result<(), ReturnCode> {
-        let roles = match saved {
+        let mut roles = match saved {
             SavedConfig::Ban { host, previous } => {
                 return location::lift_ban(self.session, (&self.config_id, &host), previous);
             }
             SavedConfig::TargetRoles(roles) => roles,
         };
-        if let [(_, role)] = &roles[..] {
+        let is_single = roles.len() == 1;
+        // A role that an administrator has set in the meantime stays.
+        roles.retain(|(id, _)| {
+            let current = parameters::own_meta_value(self.session, id, TARGET_ROLE);
+            current.is_none_or(|role| role == STOPPED)
+        });
+        if is_single && let [(_, role)] = &roles[..] {
             return self.set_target_role(role.as_deref());
         }
         // Each resource is forced back to its own value, so that a member that was disabled stays
@@ -220,6 +236,10 @@ impl Restart<'_> {
         std::thread::sleep(START_CHECK_DELAY);
         self.wait_for(stopped.clone(), &STARTS, |restart| {
             restart.reload("were started")?;
+            if is_disabled(&restart.session.cluster, restart.rsc) {
+                restart.output.error(&format!("{} was disabled during its restart.", restart.id));
+                return Err(EAGAIN);
+            }
             let cluster = &restart.session.cluster;
             let mut active = restart.active_ids(cluster, None);
             let unsettled = unsettled_among(cluster, &stopped);
@@ -358,6 +378,13 @@ fn find_active(cluster: &Cluster, named: RscIdx, host: Option<&str>) -> Option<R
     instances.find(|it| {
         cluster[parent].kind() == ResourceKind::Clone && is_active_on(cluster, *it, host)
     })
+}
+
+/// Whether the `target-role` stops a resource, and all its members and instances.
+fn is_disabled(cluster: &Cluster, rsc: RscIdx) -> bool {
+    let children = &cluster[rsc].children;
+    children.iter().all(|child| is_disabled(cluster, *child))
+        && (!children.is_empty() || Role::parse(cluster[rsc].meta(TARGET_ROLE)) == Role::Stopped)
 }
 
 /// Whether a resource is active on `host`, or on any node.

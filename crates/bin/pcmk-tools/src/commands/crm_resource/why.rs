@@ -23,7 +23,9 @@ pub(super) fn why(
     let is_running = |rsc: RscIdx| !cluster.locations(rsc, LocationKind::Current).is_empty();
     let state = |rsc: RscIdx| if is_running(rsc) { "running" } else { "not running" };
     let mut reason = Element::new("reason");
-    match (session.rsc, session.node) {
+    let is_instance = resource.is_some_and(|name| name.contains(':'));
+    let active = session.rsc.filter(|_| !is_instance).and_then(|rsc| active_instance(session, rsc));
+    match (active.or(session.rsc), session.node) {
         (None, None) => {
             let mut elements = Vec::new();
             for rsc in &cluster.top_level {
@@ -67,6 +69,17 @@ pub(super) fn why(
     }
     suggest_explain(session, output);
     Ok(())
+}
+
+/// The instance of an anonymous clone's resource that is active on `--node`, or else on any node.
+fn active_instance(session: &Session, rsc: RscIdx) -> Option<RscIdx> {
+    let cluster = &session.cluster;
+    let clone = Some(cluster.uber_parent(rsc)).filter(|it| cluster.is_anonymous_clone(*it))?;
+    let instances = cluster[clone].children.iter();
+    instances.filter_map(|it| cluster.find_in_instance(*it, &cluster[rsc].def.id)).find(|it| {
+        let nodes = cluster.locations(*it, LocationKind::Current);
+        nodes.iter().any(|node| session.node.is_none_or(|wanted| wanted == *node))
+    })
 }
 
 /// Suggests `--explain` if `--why` gave no reason for the resource that was named, or for one

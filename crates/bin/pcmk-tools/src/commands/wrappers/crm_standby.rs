@@ -106,7 +106,13 @@ pub(crate) fn run(_argv0: &str, args: &[String]) -> ExitCode {
             let transient_is_unset = || query_silently(TRANSIENT) == ExitCode::NOSUCH;
             standby_deletion_status(permanent, transient, transient_is_unset)
         }
-        Command::Query if query_silently(PERMANENT) == ExitCode::OK => run_with(&[PERMANENT]),
+        // For the scheduler, a transient setting overrides the permanent one.
+        Command::Query
+            if query_silently(PERMANENT) == ExitCode::OK
+                && query_silently(TRANSIENT) != ExitCode::OK =>
+        {
+            run_with(&[PERMANENT])
+        }
         Command::Query => run_with(&[TRANSIENT, "--default=off"]),
     }
 }

@@ -119,7 +119,12 @@ impl Cluster {
 
     /// The command that clears the failures of a resource, quoted for an explanation.
     pub fn cleanup_command(&self, rsc: RscIdx) -> String {
-        format!("`crm_resource --cleanup -r {}`", self[rsc].def.id)
+        // The tool knows the instances of a unique clone only by their numbers.
+        let is_unique = self.is_unique_clone(self.uber_parent(rsc));
+        format!(
+            "`crm_resource --cleanup -r {}`",
+            if is_unique { &self[rsc].id } else { &self[rsc].def.id }
+        )
     }
 
     /// Describes the result of a history entry as a cause, with a remedy.

@@ -40,6 +40,11 @@ impl Cluster {
                 self.add_score(if bans_clone { top } else { rsc }, op.node, -INFINITY);
                 if strategy == OnFail::Block && self.stays_promoted(op) {
                     (self[rsc].role, self[rsc].next_role) = (Role::Promoted, Role::Stopped);
+                } else if strategy == OnFail::Block
+                    && self.histories[op.entry].is_stop_after_demotion()
+                {
+                    // The entry of the promoted role's monitor has outlasted that of the demotion.
+                    self[rsc].role = self[rsc].role.min(Role::Unpromoted);
                 }
             }
             Task::MigrateTo => self.unpack_migrate_to_failure(op),

@@ -98,6 +98,8 @@ pub struct FenceReport {
     /// The reason that the transition summary shows.
     pub reason: Option<String>,
     pub causes: Vec<Arc<Cause>>,
+    /// False if it waits for an action that cannot run, such as the stop of a guest's container.
+    pub is_in_graph: bool,
 }
 
 impl Plan {
@@ -376,7 +378,9 @@ impl Plan {
                 causes.push(Arc::new(self.default_fencing_cause(node, idx)));
             }
             let reason = action.reason.clone();
-            fencing.push(FenceReport { task, node: Arc::clone(&self[node].name), reason, causes });
+            let (node, is_in_graph) =
+                (Arc::clone(&self[node].name), action.is(ActionFlags::ADDED_TO_GRAPH));
+            fencing.push(FenceReport { task, node, reason, causes, is_in_graph });
         }
         fencing
     }

@@ -99,7 +99,10 @@ impl FenceReport {
         if !active.is_empty() {
             details.push(format!("It may still be running {}", join_with_and(&active)));
         }
-        let decision = format!("Node {node} will be fenced ({task})");
+        let decision = match self.is_in_graph {
+            true => format!("Node {node} will be fenced ({task})"),
+            false => format!("Node {node} needs fencing ({task}), which cannot run yet"),
+        };
         Summary {
             answer: format!("{decision}: {}.", fencing_reason(&reason)),
             decision,
@@ -322,7 +325,12 @@ impl Plan {
             if from.is_empty() {
                 return Verdict::new(format!("cannot start on {name}"), cause);
             }
-            return Verdict::new("will be stopped", cause);
+            let stop = self.required(rsc, &Task::Stop);
+            let is_stuck = stop.is_some_and(|it| !self.actions[it].is(ActionFlags::ADDED_TO_GRAPH));
+            return Verdict::new(
+                if is_stuck { "cannot be recovered" } else { "will be stopped" },
+                cause,
+            );
         }
         let start = self.required(rsc, &Task::Start);
         if let Some(cause) = start.and_then(|start| self.ordering_loop(rsc, start)) {

@@ -226,14 +226,21 @@ fn a_start_that_waits_for_a_members_probe_is_listed_as_held() {
 /// [CLAIM-17]
 #[test]
 fn a_blocked_instance_that_was_not_demoted_prevents_a_promotion() {
-    let promotes = |has_fencing: bool, may_be_promoted: &str| {
+    let monitor = "<lrm_rsc_op id='db_monitor_9000' operation='monitor' interval='9000' call-id='2' \
+        operation_key='db_monitor_9000' rc-code='8' op-status='0' transition-key='2:1:8:x'/></lrm_resource>";
+    let promotes = |has_fencing: bool, may_be_promoted: &str, end: &str| {
         let attribute = format!("may-be-promoted='{may_be_promoted}' interval=");
         let stop = "<operations><op id='s' name='stop' interval='0' on-fail='block'/></operations>";
         let db = primitive("db", &[], if has_fencing { stop } else { "" });
         let small = without_probes(2)
             .resource(&collective("clone", "dbs", &[("promotable", "true")], &db))
             .resource("<primitive id='power' class='stonith' type='fence_x'/>")
-            .history(0, entry("db", "stop", 1).replace("interval=", &attribute))
+            .history(
+                0,
+                entry("db", "stop", 1)
+                    .replace("interval=", &attribute)
+                    .replace("</lrm_resource>", end),
+            )
             .ran(1, "db", "start", 0)
             .attribute(1, "master-db", "INFINITY")
             .status(PLANNED);
@@ -241,7 +248,9 @@ fn a_blocked_instance_that_was_not_demoted_prevents_a_promotion() {
         small.actions().contains(&"db_promote_0 two".to_owned())
     };
     for has_fencing in [false, true] {
-        assert_eq!(["false", "true"].map(|it| promotes(has_fencing, it)), [true, false]);
+        for end in ["</lrm_resource>", monitor] {
+            assert_eq!(["false", "true"].map(|it| promotes(has_fencing, it, end)), [true, false]);
+        }
     }
 }
 

@@ -511,3 +511,34 @@ fn a_dependent_of_too_few_instances_names_the_minimum() {
     let summary = text(&small, "web").concat();
     assert!(summary.contains("ordered after 2 instances of dbs (clone-min)"), "{summary}");
 }
+
+#[test]
+fn the_advice_to_start_a_group_leaves_a_disabled_member_disabled() {
+    for (own, force) in [(&[][..], ""), (DISABLED, " --force")] {
+        let members = primitive("fs", &[], "") + &primitive("web", own, "");
+        let small = TestCluster::of(1).resource(&collective("group", "shop", DISABLED, &members));
+        let expected = format!(
+            "To start it, run `crm_resource -r shop --meta -p target-role -v Started{force}`."
+        );
+        assert_eq!(text(&small, "fs").pop(), Some(expected));
+    }
+}
+
+#[test]
+fn the_advice_to_manage_a_resource_names_its_disabled_monitors() {
+    let monitor =
+        "<operations><op id='m' name='monitor' interval='9s' enabled='false'/></operations>";
+    let small = TestCluster::of(1).primitive("web", &[("is-managed", "false")], monitor);
+    assert!(text(&small, "web").pop().unwrap().ends_with("so enable them too."));
+}
+
+#[test]
+fn the_cleanup_of_a_unique_instance_has_its_number() {
+    for (unique, id) in [("true", "web:0"), ("false", "web")] {
+        let clone =
+            collective("clone", "webs", &[("globally-unique", unique)], &primitive("web", &[], ""));
+        let plan = TestCluster::of(1).resource(&clone).plan();
+        let command = plan.cleanup_command(plan.find("web:0").unwrap());
+        assert_eq!(command, format!("`crm_resource --cleanup -r {id}`"));
+    }
+}
