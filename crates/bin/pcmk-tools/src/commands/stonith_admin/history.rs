@@ -23,7 +23,8 @@ pub(super) fn print_last(
         // No node has such an ID, and the query would crash Pacemaker's fencer.
         _ => Ok(Vec::new()),
     };
-    let history = history.unwrap_or_default();
+    let mut history = history.unwrap_or_default();
+    history.retain(|event| event.0.action != "on");
     match last_success(&history).map(|event| event.0.completed.0) {
         Some(when) => {
             output

@@ -23,6 +23,8 @@ pub(super) struct Draft {
     pub(super) fencing: BTreeMap<String, FencingState>,
     /// The nodes whose fencing an administrator has confirmed.
     pub(super) confirmed: BTreeSet<String>,
+    /// Whether the DC has requested a fencing.
+    pub(super) needs_fencing: bool,
     /// The actions and daemons that have failed after the cause.
     pub(super) failures: Vec<Cause>,
     /// Whether the cluster is still reacting to the cause.
@@ -37,6 +39,8 @@ pub(super) struct Draft {
 pub(super) enum FencingState {
     Pending,
     Failed(String),
+    /// Only an administrator has requested it. It has failed, and the cluster does not wait for it.
+    GivenUp(String),
     Done,
     /// The node has returned before it was fenced.
     Abandoned,
@@ -84,6 +88,7 @@ impl Drafts {
             outages: BTreeMap::new(),
             fencing: BTreeMap::new(),
             confirmed: BTreeSet::new(),
+            needs_fencing: false,
             failures: Vec::new(),
             is_open: true,
             is_finished: false,

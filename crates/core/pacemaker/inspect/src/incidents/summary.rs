@@ -90,17 +90,20 @@ impl Incident {
             match state {
                 FencingState::Done => fenced.push(node),
                 FencingState::Pending => unfenced.push((node, None)),
-                FencingState::Failed(error) => unfenced.push((node, Some(error))),
+                FencingState::Failed(error) | FencingState::GivenUp(error) => {
+                    unfenced.push((node, Some(error)))
+                }
                 FencingState::Abandoned => {}
             }
         }
+        let is_awaited = |it| matches!(it, &FencingState::Pending | &FencingState::Failed(_));
         let lost = if let Cause::NodeLost { nodes } = &draft.cause { &nodes[..] } else { &[] };
         let explain =
             |node: &String| losses::explain(entries, node, draft.began_ms, draft.noticed_ms);
         Self {
             details: lost.iter().flat_map(explain).collect(),
             outcome: match outcome(&draft, &services) {
-                _ if !unfenced.is_empty() => Outcome::Pending,
+                _ if draft.fencing.values().any(is_awaited) => Outcome::Pending,
                 Outcome::NoOutage if tracker.is_blind(draft.began_ms, draft.noticed_ms + 1000) => {
                     Outcome::Unknown
                 }

@@ -515,3 +515,24 @@ fn a_daemon_that_fails_during_a_failover_does_not_hide_it() {
         assert_eq!(cause == "Node n2 is lost", is_node_loss, "{cause}");
     }
 }
+
+#[test]
+fn a_failed_fencing_by_an_administrator_explains_no_later_outage() {
+    let mut journals = Journals::with_web_on_n2();
+    let (target, client) = ("n2".to_owned(), "stonith_admin.1".to_owned());
+    let request = Event::FencingRequested {
+        target: target.clone(),
+        action: "off".into(),
+        client: client.clone(),
+    };
+    journals.add(20, "n1", request);
+    let failed = Fencing { target, client, result: "No such device".into(), ..Fencing::default() };
+    for node in ["n1", "n2"] {
+        journals.add(21, node, Event::FencingFinished(failed.clone()));
+    }
+    journals.action(100, "n2", "stop", ocf::OK);
+    journals.action(102, "n1", "start", ocf::OK);
+    let all = journals.incidents();
+    let outcomes = Vec::from_iter(all.iter().map(|it| (it.outcome, it.unfenced.len())));
+    assert_eq!(outcomes, [(Outcome::NoOutage, 1), (Outcome::Recovered, 0)], "{all:#?}");
+}

@@ -56,6 +56,7 @@ impl Grouper {
             self.add(entry.time_ms, Cause::Fencing { node: target.to_owned(), reason })
         };
         self.absent.insert(target.to_owned(), draft);
+        self.drafts[draft].needs_fencing |= is_controller(client);
         self.fencing_since.entry(target.to_owned()).or_insert(entry.time_ms);
         self.drafts[draft].fencing.entry(target.to_owned()).or_insert(FencingState::Pending);
         self.fenced_for.insert(target.to_owned(), draft);
@@ -69,6 +70,10 @@ impl Grouper {
         let draft = late.unwrap_or_else(|| {
             self.fencing_of(now, target, &format!("requested by {client} on {origin}"))
         });
+        let is_optional = matches!(self.drafts[draft].cause, Cause::Fencing { .. })
+            && !(self.drafts[draft].needs_fencing
+                || is_controller(client)
+                || self.services.is_lost(target));
         let state =
             self.drafts[draft].fencing.entry(target.clone()).or_insert(FencingState::Pending);
         if fencing.is_ok {
@@ -77,6 +82,11 @@ impl Grouper {
                 .confirmed
                 .extend((is_first && fencing.is_manual).then(|| target.clone()));
             self.drafts.reopen(draft, now);
+        } else if is_optional && late.is_none() && *state != FencingState::Done {
+            *state = FencingState::GivenUp(fencing.result.clone());
+            self.absent.remove(target);
+            self.fencing_since.remove(target);
+            self.drafts.finish(draft);
         } else if late.is_none() && *state != FencingState::Done {
             *state = FencingState::Failed(fencing.result.clone());
         }
