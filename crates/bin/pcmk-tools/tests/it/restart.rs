@@ -166,3 +166,19 @@ fn a_cloned_primitive_runs_on_the_node_of_each_instance() {
         assert!(did.out.contains(&format!(" is running on host {node}")), "{did:?}");
     }
 }
+
+#[test]
+fn a_second_promotion_by_hand_needs_force() {
+    let place = place();
+    for (tool, line) in [
+        ("crm_resource", "-r k --meta -p promotable -v true"),
+        ("crm_attribute", "-N n1 -n master-k1 -v 5"),
+        ("crm_simulate", "-x cib.xml -S -O cib.xml"),
+    ] {
+        assert_eq!(place.run(tool, &words(line), "").code, Some(0), "{line}");
+    }
+    for name in ["k", "k1"] {
+        let did = place.run("crm_resource", &words(&format!("--force-promote -r {name}")), "");
+        assert_eq!(did.code, Some(107), "{did:?}");
+    }
+}

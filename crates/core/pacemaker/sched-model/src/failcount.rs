@@ -258,6 +258,15 @@ impl Cluster {
             .fold(base, |sum, score| add_scores(score, sum))
     }
 
+    /// Whether the node health strategy alone keeps resources off a node.
+    pub fn is_excluded_by_health(&self, node: NodeIdx) -> bool {
+        match self.options.health {
+            HealthStrategy::MigrateOnRed => self.health(node) < 0,
+            HealthStrategy::OnlyGreen => self.health(node) <= 0,
+            HealthStrategy::None | HealthStrategy::Progressive | HealthStrategy::Custom => false,
+        }
+    }
+
     /// A node's health for status output: negative for red, 0 for yellow, and positive for green.
     pub fn health(&self, node: NodeIdx) -> i32 {
         if self.options.health == HealthStrategy::None {

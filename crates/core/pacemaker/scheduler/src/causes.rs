@@ -193,13 +193,18 @@ pub fn maintenance_rule(cluster: &Cluster) -> Option<&str> {
     set.child("rule")?.xml_id()
 }
 
+/// Whether a cluster node has shut down cleanly without stopping its resources.
+fn has_left_resources(cluster: &Cluster, node: NodeIdx) -> bool {
+    let state = &cluster[node];
+    !(state.online || state.unclean || state.is_remote() || state.running.is_empty())
+}
+
 /// The sentence that follows the advice to end the maintenance of `node`, or of the whole cluster, if
 /// that would fence a node which has shut down. It begins with a space, or is empty.
 pub fn maintenance_caveat(cluster: &Cluster, node: Option<NodeIdx>) -> String {
     let is_at_risk = |it: &&NodeIdx| {
-        let state = &cluster[**it];
-        node.map_or(!state.maintenance, |node| node == **it)
-            && !(state.online || state.unclean || state.is_remote() || state.running.is_empty())
+        node.map_or(!cluster[**it].maintenance, |node| node == **it)
+            && has_left_resources(cluster, **it)
     };
     let at_risk = cluster.node_order.iter().filter(is_at_risk);
     let names = Vec::from_iter(at_risk.map(|it| &*cluster[*it].name)).join(", ");
@@ -345,7 +350,11 @@ pub(crate) fn unavailable(cluster: &Cluster, node: NodeIdx) -> Cause {
     } else if details.online {
         ("shutting down", None)
     } else {
-        ("offline", Some(format!("To use {name}, bring it online.")))
+        let is_at_risk = cluster.options.fencing_enabled
+            && cluster.options.maintenance
+            && has_left_resources(cluster, node);
+        let caveat = if is_at_risk { " It is fenced if the maintenance ends first." } else { "" };
+        ("offline", Some(format!("To use {name}, bring it online.{caveat}")))
     };
     let cause = Cause::new("node", format!("{name} is {state}")).with_node_origin(cluster, node);
     let ledger = cluster.reasons.iter().filter(|_| details.standby_onfail);

@@ -122,8 +122,8 @@ impl Plan {
     }
 
     /// Removes the bans whose prerequisite has its role in this plan. The affected top-level
-    /// resources are added to `exclusions.deferred`, so each is readmitted at most once.
-    fn readmit(&self, exclusions: &mut Exclusions) {
+    /// resources are added to `exclusions.deferred`, so each is readmitted at most once. Returns them.
+    fn readmit(&self, exclusions: &mut Exclusions) -> BTreeSet<RscIdx> {
         let Exclusions { blocked, unpromotable, deferred, .. } = exclusions;
         let mut readmitted = BTreeMap::new();
         let mut readmit_from = |bans: &mut Bans| {
@@ -138,7 +138,8 @@ impl Plan {
         };
         readmit_from(blocked);
         readmit_from(unpromotable);
-        deferred.extend(readmitted);
+        deferred.extend(&readmitted);
+        readmitted.into_keys().collect()
     }
 
     /// Whether a prerequisite will have the role that `dependent` needs of it on a node.
@@ -184,7 +185,7 @@ impl Plan {
 
     /// Updates the exclusions that apply before the resources are assigned.
     fn restrict_assignment(&self, exclusions: &mut Exclusions) {
-        self.readmit(exclusions);
+        let readmitted = self.readmit(exclusions);
         let all = primitives(self).into_iter();
         exclusions.unmigratable.extend(all.filter(|rsc| self.abandons_migration(*rsc)));
         let all = primitives(self).into_iter();
@@ -200,6 +201,8 @@ impl Plan {
             let is_stopped = |rsc| self.ends_up_stopped(rsc);
             blocked.extend(self.blocked_by_orders(&Task::Start, is_stopped));
         }
+        // The prerequisites of these may get other nodes in the next plan, which assigns them last.
+        blocked.retain(|(rsc, ..)| !readmitted.contains(&self.uber_parent(*rsc)));
         // The next plan shows whether a resource that cannot move may stay where it is, and so
         // whether the others are blocked at all.
         let count = exclusions.blocked.len();

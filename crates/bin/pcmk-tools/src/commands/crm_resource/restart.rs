@@ -205,7 +205,8 @@ impl Restart<'_> {
         if remaining.is_empty() {
             self.output.error(&format!(
                 "{} cannot be restarted, because the cluster would not stop it. Check whether it or \
-                 a resource that depends on it is unmanaged, blocked or in maintenance.",
+                 a resource that depends on it is unmanaged, blocked or in maintenance, and whether \
+                 a rule restricts its target-role.",
                 self.id
             ));
             return Err(EAGAIN);

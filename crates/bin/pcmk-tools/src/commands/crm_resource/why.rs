@@ -3,7 +3,6 @@
 use std::io::IsTerminal;
 
 use ha_xml::Element;
-use sched_model::options::HealthStrategy;
 use sched_model::{Cluster, LocationKind, NodeIdx, Role, RscFlags, RscIdx};
 
 use super::args::Args;
@@ -184,16 +183,11 @@ fn findings(cluster: &Cluster, rsc: RscIdx, node: Option<NodeIdx>) -> (Vec<Strin
 /// Whether the node health strategy excludes `node`, or else all nodes on which the resource is
 /// allowed.
 fn is_unhealthy(cluster: &Cluster, rsc: RscIdx, node: Option<NodeIdx>) -> bool {
-    let is_excluded = |node: NodeIdx| match cluster.options.health {
-        HealthStrategy::MigrateOnRed => cluster.health(node) < 0,
-        HealthStrategy::OnlyGreen => cluster.health(node) <= 0,
-        HealthStrategy::None | HealthStrategy::Progressive | HealthStrategy::Custom => false,
-    };
     match node {
-        Some(node) => is_excluded(node),
+        Some(node) => cluster.is_excluded_by_health(node),
         None => {
             let mut allowed = cluster[rsc].allowed.iter().peekable();
-            allowed.peek().is_some() && allowed.all(|(node, _)| is_excluded(node))
+            allowed.peek().is_some() && allowed.all(|(node, _)| cluster.is_excluded_by_health(node))
         }
     }
 }

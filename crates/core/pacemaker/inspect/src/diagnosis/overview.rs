@@ -118,7 +118,7 @@ impl Diagnosis {
         let plan = &self.plan;
         match subject {
             Subject::Node(node) if plan[node].unclean || self.is_unknown(node) => Condition::Lost,
-            Subject::Node(node) if !plan.is_available(node) || plan.health(node) < 0 => {
+            Subject::Node(node) if !plan.is_available(node) || self.bad_health(node).is_some() => {
                 Condition::Unavailable
             }
             Subject::Node(_) if self.is_changed(subject) => Condition::Changing,

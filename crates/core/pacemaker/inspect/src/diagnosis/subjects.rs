@@ -125,8 +125,8 @@ impl Diagnosis {
             return report.summary();
         }
         let role = if plan[node].is_dc { " and is the DC" } else { "" };
-        let unhealthy = (plan.health(node) < 0).then(|| {
-            let text = format!("{name} is online{role}, but its health is red");
+        let unhealthy = self.bad_health(node).map(|colour| {
+            let text = format!("{name} is online{role}, but its health is {colour}");
             Cause::new("health", text)
                 .with_node_origin(plan, node)
                 .with_remedy("Repair what the #health attribute reports.")
@@ -160,6 +160,12 @@ impl Diagnosis {
         let causes =
             std::iter::once(cause).chain(unclean.map(|cause| Cause::clone(cause))).collect();
         Summary { answer: format!("{decision}."), decision, details: vec![runs], next_step, causes }
+    }
+
+    /// A node's health, if it is red or keeps resources off the node.
+    pub(super) fn bad_health(&self, node: NodeIdx) -> Option<&'static str> {
+        let yellow = || self.plan.is_excluded_by_health(node).then_some("yellow");
+        (self.plan.health(node) < 0).then_some("red").or_else(yellow)
     }
 
     /// The cause, if a blocked resource keeps a node from completing its shutdown.

@@ -178,6 +178,9 @@ fn the_advice_to_end_maintenance_names_the_node_that_would_be_fenced() {
         small.ran(0, "db", "start", 0).state(0, state).status(PLANNED)
     };
     assert!(has(&running(SHUT_DOWN), "stonith-one"));
+    let plan = running(SHUT_DOWN).option("maintenance-mode", "true").plan();
+    let remedy = plan.unavailability(plan.node_named("one").unwrap()).unwrap().remedy.unwrap();
+    assert!(remedy.ends_with("It is fenced if the maintenance ends first."), "{remedy}");
     let online = r#"in_ccm="true" crmd="online" join="member" expected="member""#;
     for (state, is_named) in [(SHUT_DOWN, true), (online, false)] {
         let of_cluster = running(state).option("maintenance-mode", "true");

@@ -167,3 +167,20 @@ fn an_unseen_remote_node_is_not_fenced_while_all_hosts_are_in_maintenance() {
     assert!(next_step.contains("-N n1 --name maintenance --delete"), "{next_step}");
     assert!(answer.contains("will not be fenced because no node can connect"), "{answer}");
 }
+
+#[test]
+fn a_yellow_node_is_a_problem_if_only_green_ones_may_be_used() {
+    for (strategy, expected) in [("only-green", 1), ("migrate-on-red", 0)] {
+        let cib = format!(
+            "<cib have-quorum='1'><configuration><crm_config><cluster_property_set id='o'><nvpair \
+             id='s' name='node-health-strategy' value='{strategy}'/></cluster_property_set>\
+             </crm_config><nodes><node id='1' uname='n1'><instance_attributes id='i'><nvpair id='h' \
+             name='#health-disk' value='yellow'/></instance_attributes></node></nodes></configuration>\
+             <status><node_state id='1' uname='n1' in_ccm='5' crmd='5' join='member' \
+             expected='member'/></status></cib>"
+        );
+        let diagnosis = diagnose(&Document::parse(cib.as_bytes()).unwrap());
+        let answers = diagnosis.problems().into_iter().map(|it| diagnosis.explain(it).answer);
+        assert_eq!(answers.filter(|it| it.contains("health is yellow")).count(), expected);
+    }
+}
