@@ -454,6 +454,7 @@ const RARE_SITUATIONS: &[(u64, &str)] = &[
     (348_384, "[SCHED-41] an owed notification waits for a probe behind a moving connection"),
     (287_561, "[CLAIM-18] a resource is deleted between a refresh and its probe"),
     (209_875, "[SCHED-56] a node is fenced while a cloned group starts"),
+    (355_332, "[SCHED-39] the ban of a dependent moves its prerequisite"),
     (50_767_073_226, "the only other member runs no Pacemaker, so a fencing fails"),
     (50_767_073_531, "[CLAIM-10] a start outlives the executor and the controller"),
     (50_767_074_748, "[SCHED-61] a stop is blocked with remove-after-stop"),
