@@ -91,7 +91,7 @@ impl Incident {
                 FencingState::Done => fenced.push(node),
                 FencingState::Pending => unfenced.push((node, None)),
                 FencingState::Failed(error) | FencingState::GivenUp(error) => {
-                    unfenced.push((node, Some(error)))
+                    unfenced.push((node, Some(error)));
                 }
                 FencingState::Abandoned => {}
             }
