@@ -13,7 +13,7 @@ use pcmk_types::codes::ReturnCode;
 use pcmk_types::key::clone_strip;
 use planner::simulation::SimulatedCib;
 use sched_model::{Cluster, LocationKind, ResourceKind, Role, RscFlags, RscIdx};
-use scheduler::ScoreLogOptions;
+use scheduler::{Plan, ScoreLogOptions};
 
 use super::args::Args;
 use super::error::{CommandError, EAGAIN, ENXIO, ETIME};
@@ -165,7 +165,9 @@ impl Restart<'_> {
             }
             SavedConfig::TargetRoles(roles) => roles,
         };
-        let is_single = roles.len() == 1;
+        let (target, force) = ((self.rsc, &*self.config_id), self.args.force);
+        let is_single = roles.len() == 1
+            && parameters::own_meta_values(self.session, target, TARGET_ROLE, force).len() == 1;
         // A role that an administrator has set in the meantime stays.
         roles.retain(|(id, _)| {
             let current = parameters::own_meta_value(self.session, id, TARGET_ROLE);
@@ -250,7 +252,7 @@ impl Restart<'_> {
             // to a spare one. A bundle is active as soon as its first container is.
             let is_on_host = || {
                 let clone = cluster.uber_parent(restart.rsc);
-                !restart.uses_ban || is_active_on(cluster, clone, restart.host.as_deref())
+                restart.uses_ban && is_active_on(cluster, clone, restart.host.as_deref())
             };
             let is_back = unsettled.is_empty()
                 && (restart.count_started() >= started_before
@@ -352,11 +354,17 @@ impl Restart<'_> {
     }
 }
 
+/// The plan that the DC computes for the cluster.
+fn next_plan(cluster: &Cluster) -> Plan {
+    let input = unpack(planner::predicted(&cluster.document, current_unpack_options()));
+    crate::planning::plan(input.unwrap_or_else(|_| cluster.clone()), ScoreLogOptions::default())
+}
+
 /// The cluster as it will be once its next transition has completed without failures.
 fn after_transition(cluster: &Cluster) -> Result<Cluster, ReturnCode> {
+    let plan = next_plan(cluster);
     let mut cib = SimulatedCib::new(cluster.document.snapshot(), cluster.feature_set)
         .with_index_seed(RandomState::new().hash_one(()));
-    let plan = crate::planning::plan(cluster.clone(), ScoreLogOptions::default());
     let executed = cib.execute(&plan, &[], plan.cluster().now, &mut |_| {});
     executed.map_err(|_| ReturnCode::INVALID_TRANSITION)?;
     unpack(cib.into_document()).map_err(|_| ReturnCode::TRANSFORM_FAILED)
@@ -431,11 +439,7 @@ fn timeout_ms(cluster: &Cluster, rsc: RscIdx, tasks: &[Task]) -> u64 {
 /// Those of `ids` that have failed, or have a start or promotion pending or planned. Such a resource
 /// can already count as active.
 fn unsettled_among(cluster: &Cluster, ids: &[String]) -> Vec<String> {
-    let input = unpack(planner::predicted(&cluster.document, current_unpack_options()));
-    let plan = crate::planning::plan(
-        input.unwrap_or_else(|_| cluster.clone()),
-        ScoreLogOptions::default(),
-    );
+    let plan = next_plan(cluster);
     let is_rising = |task: &Task| matches!(task, Task::Start | Task::Promote);
     let actions = planner::pending_actions(&plan).into_iter().map(|(_, it)| &plan.actions[it]);
     let planned = Vec::from_iter(actions.filter(|it| is_rising(&it.task)).filter_map(|it| it.rsc));

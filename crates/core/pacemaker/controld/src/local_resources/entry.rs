@@ -118,6 +118,10 @@ impl EntryWriter<'_> {
             .unwrap_or_else(|| unplanned_transition_key(op.call_id, op.expected_exit()));
         let changed_s = op.recorded_change_s();
         let times = Times { changed_s, exec_ms: op.exec_ms, queue_ms: op.queue_ms };
+        // [PLAN-7] An undated result must not keep the time of its pending entry, which is by the
+        // host's clock. A remote node's later failure could sort before it.
+        let is_monitor_result = op.interval_ms > 0 && op.status == Some(ExecStatus::Done);
+        let has_times = times != Times::default() || op.changed_s != 0 || is_monitor_result;
         let migrates = op.action.is_migration();
         let all = op.parameters.iter().map(|(name, value)| (name.as_str(), value.as_str()));
         let record = Record {
@@ -133,7 +137,7 @@ impl EntryWriter<'_> {
             feature_set: Some(feature_set_of(op)),
             reason: Some(reason.unwrap_or_default()),
             on_node: Some(self.node),
-            times: (times != Times::default() || op.changed_s != 0).then_some(times),
+            times: has_times.then_some(times),
             migration: ["migrate_source", "migrate_target"]
                 .map(|end| op.meta(end).filter(|_| migrates)),
             digest: Some(&escaped_operation_digest(all, self.escaping(op))),

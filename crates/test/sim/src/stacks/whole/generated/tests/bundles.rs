@@ -17,6 +17,7 @@ fn the_guarantees_hold_with_bundles() {
         (7167, "[SCHED-106] the recovery of a container on a remote node is aborted"),
         (1259, "[SCHED-82] a clone is colocated with a bundle"),
         (13307, "the fencing of a replica cannot run without quorum"),
+        (13438, "[PLAN-7] a monitor fails on a remote node whose clock is behind its new host's"),
         (10465, "[SCHED-22] a bundle is interleaved with the promotion of another"),
         (11460, "[SCHED-22] a promotable clone is interleaved with a bundle"),
     ] {
