@@ -135,7 +135,7 @@ fn a_resource_that_is_being_stopped_is_not_restarted() {
 }
 
 #[test]
-fn the_target_role_of_a_cloned_group_overrides_that_of_its_members() {
+fn the_restart_of_a_cloned_group_overrides_the_roles_of_its_members() {
     for name in ["c", "y"] {
         let place = place();
         let resource = |line: &str| place.run("crm_resource", &words(line), "");
@@ -150,6 +150,15 @@ fn the_target_role_of_a_cloned_group_overrides_that_of_its_members() {
         assert_eq!(resource("-r y1 --meta -g target-role").out, "Started\n");
         assert!(!place.run("cibadmin", &words("-Q -o resources"), "").out.contains("stopped"));
     }
+}
+
+#[test]
+fn enabling_a_cloned_group_leaves_a_disabled_member_disabled() {
+    let place = place();
+    let resource = |line: &str| place.run("crm_resource", &words(line), "");
+    assert_eq!(resource("-r y2 --meta -p target-role -v Stopped").code, Some(0));
+    assert_eq!(resource("-r c --meta -p target-role -v Started").code, Some(0));
+    assert_eq!(resource("-r y2 --meta -g target-role").out, "Stopped\n");
 }
 
 #[test]

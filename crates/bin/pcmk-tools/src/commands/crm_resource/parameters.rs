@@ -37,7 +37,7 @@ pub(super) fn set(
         output.info(&format!("Set attribute: name={name} value={value}"));
         return Ok(());
     }
-    let editor = Editor { session, output, force: args.force };
+    let editor = Editor { session, output, force: args.force, is_temporary: false };
     let mut update = Update::new(editor, value, args.recursive);
     let result = update.run(rsc, resource, Selector::from_args(name, args));
     // After a failure, this still lists the attributes that were set.
@@ -59,7 +59,7 @@ pub(super) fn delete(
         output.info(&format!("Deleted attribute: {name}"));
         return Ok(());
     }
-    let mut editor = Editor { session, output, force: args.force };
+    let mut editor = Editor { session, output, force: args.force, is_temporary: false };
     Ok(editor.delete(rsc, resource, Selector::from_args(name, args))?)
 }
 
@@ -72,7 +72,7 @@ pub(super) fn set_meta(
     force: bool,
     output: &mut Output,
 ) -> Result<(), ReturnCode> {
-    let mut editor = Editor { session, output, force };
+    let mut editor = Editor { session, output, force, is_temporary: true };
     let Some(value) = value else { return editor.delete(rsc, resource, Selector::meta(name)) };
     let mut update = Update::new(editor, value, false);
     update.run(rsc, resource, Selector::meta(name))?;
@@ -89,7 +89,7 @@ pub(super) fn own_meta_values(
     force: bool,
 ) -> Vec<(String, Option<String>)> {
     let output = &mut Output::new(Format::None, Destination::Stdout, String::new());
-    let mut editor = Editor { session, output, force };
+    let mut editor = Editor { session, output, force, is_temporary: true };
     let targets = editor.choose_targets(rsc, resource, Selector::meta(name), "update");
     let with_value = |rsc: RscIdx| {
         let id = clone_strip(&session.cluster[rsc].id).to_owned();
@@ -298,6 +298,8 @@ struct Editor<'a> {
     output: &'a mut Output,
     /// Whether to skip the checks, and to change exactly the resource that was named.
     force: bool,
+    /// Whether `--restart` makes the change, and will revert it.
+    is_temporary: bool,
 }
 
 impl Editor<'_> {
@@ -373,7 +375,7 @@ impl Editor<'_> {
     ///
     /// - For a clone or its child, it is the child if that has the attribute, and else the clone.
     /// - Any other resource is changed together with those of its members that have the attribute.
-    ///   For `target-role`, so is a cloned group, because a member's own role would prevail.
+    ///   For a restart, so is a cloned group, because a member's own role would prevail.
     fn choose_targets(
         &mut self,
         rsc: RscIdx,
@@ -385,7 +387,7 @@ impl Editor<'_> {
             return vec![rsc];
         }
         let root = match self.target_in_clone(rsc, resource, selector, verb) {
-            Some(target) if selector.name != "target-role" => return vec![target],
+            Some(target) if !self.is_temporary => return vec![target],
             target => target.unwrap_or(rsc),
         };
         let mut targets = Vec::new();
