@@ -6,7 +6,7 @@ use pcmk_types::score::{INFINITY, parse_score};
 use sched_model::node::Capacity;
 use sched_model::reasons::Cause;
 use sched_model::role::{Discovery, MultiplyActive};
-use sched_model::{Cluster, NodeIdx, Role, RscFlags, RscIdx};
+use sched_model::{Cluster, NodeIdx, ResourceKind, Role, RscFlags, RscIdx};
 
 use crate::assignment::found_promotions::is_score_presumed;
 use crate::common::nodes::fencing_hold;
@@ -151,17 +151,10 @@ fn set_meta_remedy(
     holder: RscIdx,
     (name, value): (&str, &str),
 ) -> String {
-    let id = &*cluster[holder].def.id;
-    let resources =
-        cluster.document.root().child("configuration").and_then(|it| it.child("resources"));
-    let mut all = resources.into_iter().flat_map(ha_xml::NodeRef::descendants);
-    let inside =
-        all.find(|it| it.xml_id() == Some(id)).into_iter().flat_map(ha_xml::NodeRef::descendants);
-    let members =
-        inside.filter(|it| it.is("primitive") && it.parent().is_some_and(|it| it.is("group")));
-    let mut pairs =
-        members.filter(|it| it.xml_id() != Some(id)).flat_map(ha_xml::NodeRef::descendants);
-    let force = if pairs.any(|it| it.attr("name") == Some(name)) { " --force" } else { "" };
+    let def = &cluster[holder].def;
+    let is_set_by_member = def.kind == ResourceKind::Group
+        && def.children.iter().any(|it| it.meta.names().any(|it| it == name));
+    let (id, force) = (&def.id, if is_set_by_member { " --force" } else { "" });
     format!("To {goal}, run `crm_resource -r {id} --meta -p {name} -v {value}{force}`.")
 }
 

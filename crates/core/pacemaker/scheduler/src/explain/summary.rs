@@ -252,7 +252,10 @@ impl Plan {
             let cause = Cause::new("hold", text).with_remedy(&*hold.remedy);
             return Verdict::new("cannot be recovered", cause);
         }
-        if let Some(stop) = self.unrunnable(rsc, &Task::Stop) {
+        let is_left_out =
+            |it: &ActionIdx| is_active && !self.actions[*it].is(ActionFlags::ADDED_TO_GRAPH);
+        let left_out = || self.required(rsc, &Task::Stop).filter(is_left_out);
+        if let Some(stop) = self.unrunnable(rsc, &Task::Stop).or_else(left_out) {
             return Verdict::new("cannot be stopped", self.blocker(rsc, stop));
         }
         match resource.assigned_node() {
@@ -325,12 +328,7 @@ impl Plan {
             if from.is_empty() {
                 return Verdict::new(format!("cannot start on {name}"), cause);
             }
-            let stop = self.required(rsc, &Task::Stop);
-            let is_stuck = stop.is_some_and(|it| !self.actions[it].is(ActionFlags::ADDED_TO_GRAPH));
-            return Verdict::new(
-                if is_stuck { "cannot be recovered" } else { "will be stopped" },
-                cause,
-            );
+            return Verdict::new("will be stopped", cause);
         }
         let start = self.required(rsc, &Task::Start);
         if let Some(cause) = start.and_then(|start| self.ordering_loop(rsc, start)) {
