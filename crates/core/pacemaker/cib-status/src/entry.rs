@@ -15,6 +15,8 @@ use crate::{History, NodeState, Record, Times};
 pub const RECORDED_TIME: &str = "recorded-rc-change";
 /// [CLAIM-17] On a failed stop: whether the instance may still be promoted.
 pub const MAY_BE_PROMOTED: &str = "may-be-promoted";
+/// [SCHED-131] On a failure with `on-fail=ignore` or `block`: `CALL-ID:POLICY`.
+pub const ON_FAIL: &str = "failed-with";
 const CLAIM_ORIGIN: &str = "claim";
 const REFRESHED_CLAIM_ORIGIN: &str = "refreshed_claim";
 /// [CLAIM-18] The attribute in which a request for a refresh lists the deleted resources.
@@ -50,6 +52,13 @@ impl<'a> Entry<'a> {
     /// [CLAIM-17] Whether this failed stop has followed a demotion, or is of an unpromoted instance.
     pub fn is_stop_after_demotion(self) -> bool {
         self.task() == Task::Stop && self.0.attr(MAY_BE_PROMOTED) == Some("false")
+    }
+
+    /// [SCHED-131] The `on-fail` with which the action has failed. An update keeps the attribute, so
+    /// it is valid only for the call that it names.
+    pub fn on_fail(self) -> Option<&'a str> {
+        let (call_id, policy) = self.0.attr(ON_FAIL)?.split_once(':')?;
+        (self.0.attr("call-id") == Some(call_id)).then_some(policy)
     }
 
     /// The element as an entry, if it is one.

@@ -173,11 +173,25 @@ impl Cluster {
         let (ignored, others): (Vec<_>, Vec<_>) =
             counts.iter().partition(|(task, interval_ms, _)| {
                 let config = def.op(task, *interval_ms, true);
+                if config.is_none() && self.was_ignored(node, rsc, task, *interval_ms) {
+                    return true;
+                }
                 let meta = self.op_meta(rsc, Some(node), task, *interval_ms, config);
                 let configured = get_attr(&meta, "on-fail");
                 self.parse_on_fail(rsc, task, *interval_ms, configured) == OnFail::Ignore
             });
         (!ignored.is_empty()).then(|| others.iter().map(|(.., count)| *count).fold(0, add_scores))
+    }
+
+    /// [SCHED-131] Whether a deleted operation has failed on a node with `on-fail=ignore`.
+    fn was_ignored(&self, node: NodeIdx, rsc: RscIdx, task: &Task, interval_ms: u32) -> bool {
+        let name = self[rsc].history_name.as_deref().unwrap_or(&self[rsc].id);
+        let histories = self.histories.for_resource(&self[node].name, name);
+        histories.flat_map(RscHistory::entries).any(|id| {
+            let entry = &self.histories[id];
+            (entry.task.as_ref(), entry.interval_ms) == (Some(task), interval_ms)
+                && self.recorded_on_fail(rsc, id) == Some(OnFail::Ignore)
+        })
     }
 
     /// Whether the failed operation has `on-fail=block`, so that its failure must not expire.

@@ -176,6 +176,11 @@ impl HistoryEntry {
         cib_status::Entry(self.element.get()).is_stop_after_demotion()
     }
 
+    /// [SCHED-131] The `on-fail` with which the action has failed, if its node has recorded it.
+    pub(crate) fn on_fail(&self) -> Option<&str> {
+        cib_status::Entry(self.element.get()).on_fail()
+    }
+
     /// The number of the transition that requested the operation, and the UUID of its DC.
     fn transition(&self) -> Option<(i64, String)> {
         let (_, transition, _, uuid) = parse_transition_key(key_of_magic(self.magic()?)?)?;

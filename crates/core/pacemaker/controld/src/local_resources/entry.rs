@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 
 use agents::{Metadata, Parameter, Uniqueness};
-use cib_status::{MAY_BE_PROMOTED, Record, Times};
+use cib_status::{MAY_BE_PROMOTED, ON_FAIL, Record, Times};
 use ha_xml::{Escaping, NodeId};
 use pcmk_proto::xml::XmlBuilder;
 use pcmk_types::key::{
@@ -147,6 +147,11 @@ impl EntryWriter<'_> {
         let is_of_promotable = op.meta("promoted_max").is_some();
         if *task == Task::Stop && is_of_promotable && op.status.is_some() && op.exit != ocf::OK {
             xml.set_on(entry, MAY_BE_PROMOTED, &self.is_promoted.to_string());
+        }
+        // [SCHED-131] The setting is lost if its operation or resource is deleted.
+        let policy = ["ignore", "block"].into_iter().find(|it| op.has_on_fail(it));
+        if let Some(policy) = policy.filter(|_| op.status.is_some() && op.has_failed()) {
+            xml.set_on(entry, ON_FAIL, &format!("{}:{policy}", op.call_id));
         }
         entry
     }

@@ -1,12 +1,9 @@
 //! Expires failures, and remaps the results of operations.
 
-use std::sync::Arc;
-
 use pcmk_types::{ExecStatus, Task, ocf};
 
 use super::history_entry::RecordedOp;
 use crate::cluster::{Cluster, ParamCheck};
-use crate::definition::OpConfig;
 use crate::digest::DigestComparison;
 use crate::failcount::FailCountOptions;
 use crate::flags::{OrderingFlags, RscFlags};
@@ -310,62 +307,5 @@ impl Cluster {
             self[op.rsc].flags.remove(RscFlags::MANAGED);
             self[op.rsc].flags.insert(RscFlags::BLOCKED);
         }
-    }
-
-    /// [SCHED-113] The response to the failure of a monitor that is no longer configured, if a monitor
-    /// for the same role that has not run yet forbids a restart.
-    fn successor_on_fail(&mut self, op: &RecordedOp) -> Option<OnFail> {
-        let RecordedOp { rsc, node, .. } = *op;
-        if !self.verdict.is_planned || op.interval_ms == 0 || op.expected == ocf::NOT_RUNNING {
-            return None;
-        }
-        let def = Arc::clone(&self[rsc].def);
-        let name = self[rsc].history_name.as_deref().unwrap_or(&self[rsc].id);
-        let has_run = |config: &OpConfig| {
-            let histories = self.histories.for_resource(&self[node].name, name);
-            let mut entries = histories.flat_map(RscHistory::entries).map(|it| &self.histories[it]);
-            entries.any(|it| it.interval_ms == config.interval_ms && !it.is_pending())
-        };
-        let successor = def.ops.iter().find(|config| {
-            let role = Role::parse(config.role.as_deref());
-            config.enabled
-                && config.name.as_ref() == Some(&op.task)
-                && config.interval_ms > 0
-                && role != Role::Stopped
-                && (role == Role::Promoted) == (op.expected == ocf::PROMOTED)
-                && !has_run(config)
-        })?;
-        let meta = self.op_meta(rsc, Some(node), &op.task, successor.interval_ms, Some(successor));
-        let configured = crate::attributes::get_attr(&meta, "on-fail");
-        Some(self.parse_on_fail(rsc, &op.task, successor.interval_ms, configured))
-            .filter(|it| matches!(it, OnFail::Ignore | OnFail::Block))
-    }
-
-    /// The operation's `on-fail`, and the role that the resource takes after the failure.
-    pub(super) fn failure_handling(&mut self, op: &RecordedOp) -> (OnFail, Role) {
-        let RecordedOp { rsc, node, interval_ms, .. } = *op;
-        let def = Arc::clone(&self[rsc].def);
-        let config = def.op(&op.task, interval_ms, true);
-        let inherited = config.is_none().then(|| self.successor_on_fail(op)).flatten();
-        let meta = self.op_meta(rsc, Some(node), &op.task, interval_ms, config);
-        let configured = crate::attributes::get_attr(&meta, "on-fail");
-        let on_fail =
-            inherited.unwrap_or_else(|| self.parse_on_fail(rsc, &op.task, interval_ms, configured));
-        // [LRM-19] These responses prevent a restart, so they were configured after it.
-        let is_late = matches!(on_fail, OnFail::Stop | OnFail::Standby | OnFail::Fence)
-            && self.histories[op.entry].is_restarted();
-        let on_fail = if is_late { OnFail::Restart } else { on_fail };
-        let role = self.role_after_failure(rsc, &op.task, on_fail, &meta);
-        // [REM-12] These responses repeat the stop, which cannot succeed without a connection. The
-        // connection's recovery in turn waits for the stop.
-        let is_futile = self.verdict.is_planned
-            && op.task == Task::Stop
-            && op.status == ExecStatus::NotConnected
-            && self[node].is_remote()
-            && matches!(on_fail, OnFail::Restart | OnFail::Demote | OnFail::Ban | OnFail::Stop);
-        if is_futile {
-            return (self.parse_on_fail(rsc, &op.task, interval_ms, None), role);
-        }
-        (on_fail, role)
     }
 }

@@ -11,6 +11,7 @@ mod inactive;
 mod lost_probes;
 mod migration;
 mod nodes;
+mod on_fail;
 mod online;
 mod reconnects;
 mod resource_state;

@@ -1,6 +1,7 @@
 //! Failures of monitors that have healed, or that are no longer configured.
 
 use crate::cluster::{TestCluster, entry};
+use crate::guests::with_fencing;
 use crate::planned::{PLANNED, without_probes};
 use crate::roles::does;
 
@@ -65,5 +66,42 @@ fn only_the_failures_that_are_not_ignored_reach_the_threshold() {
             .attribute(0, &format!("fail-count-db#{operation}"), "1");
         assert!(!does(&small, "db_stop"), "{operation}");
         assert_eq!(does(&small.status(PLANNED), "db_stop"), stops, "{operation}");
+    }
+}
+
+/// The history of `db`, whose last action has failed with the recorded policy.
+fn failed_with(operation: &str, interval_ms: u32, policy: &str) -> String {
+    let failure = format!(
+        "<lrm_rsc_op id='db_last_failure_0' operation='{operation}' interval='{interval_ms}' \
+         operation_key='db_{operation}_{interval_ms}' call-id='9' rc-code='1' op-status='0' \
+         failed-with='{policy}' transition-key='2:1:0:0f0f0f0f-0000-0000-0000-000000000000'/>\
+         </lrm_resource>"
+    );
+    entry("db", "start", 0).replace("</lrm_resource>", &failure)
+}
+
+/// [SCHED-131]
+#[test]
+fn a_deleted_monitor_keeps_the_policy_with_which_it_has_failed() {
+    for (policy, restarts) in [("9:ignore", false), ("9:block", false), ("8:ignore", true)] {
+        let small = without_probes(1).primitive("db", &[("migration-threshold", "1")], "");
+        let small = small.history(0, failed_with("monitor", 10_000, policy));
+        let small = small.attribute(0, "fail-count-db#monitor_10000", "1").status(PLANNED);
+        assert_eq!(does(&small, "db_stop"), restarts, "{policy}");
+    }
+}
+
+/// [SCHED-131]
+#[test]
+fn deleting_a_resource_whose_stop_has_blocked_it_fences_no_node() {
+    for (operation, policy, fences, stops) in [
+        ("stop", "9:block", false, false),
+        ("stop", "8:block", true, false),
+        ("start", "9:block", false, true),
+    ] {
+        let small = with_fencing(without_probes(2)).history(0, failed_with(operation, 0, policy));
+        let small = small.status(PLANNED);
+        assert_eq!(does(&small, "stonith-one"), fences, "{operation} {policy}");
+        assert_eq!(!fences && does(&small, "db_stop"), stops, "{operation} {policy}");
     }
 }

@@ -235,6 +235,7 @@ fn a_blocking_failure_outlasts_that_of_a_second_monitor() {
     let entry =
         |id| cib_status::Entry::all_in(history.0.root()).find(|it| it.id() == id).expect(id);
     assert_eq!(entry("web_last_failure_0").key(), "web_monitor_60000");
+    assert_eq!(entry("web_last_failure_0").on_fail(), Some("block"), "[SCHED-131]");
     let displaced = entry("web_monitor_10000");
     assert!(displaced.is_pending() && displaced.call_id().is_some());
 }
