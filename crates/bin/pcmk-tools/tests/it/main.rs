@@ -6,6 +6,7 @@ mod beside;
 mod bundles;
 mod cibadmin;
 mod cibsecret;
+mod collectives;
 mod crm_attribute;
 mod crm_diff;
 mod crm_error;

@@ -5,8 +5,10 @@ use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use pcmk_proto::attrd::FailureFilter;
+use pcmk_types::Task;
 use pcmk_types::codes::{ExitCode, ReturnCode};
 use pcmk_types::key::clone_strip;
+use sched_model::history::HistoryEntry;
 use sched_model::{Cluster, NodeIdx, ResourceKind, RscFlags, RscIdx};
 
 use super::args::Args;
@@ -271,24 +273,36 @@ impl<'a> Cleaner<'a> {
         node: NodeIdx,
     ) -> Result<(), ReturnCode> {
         let cluster = self.cluster;
-        let interval_ms = pcmk_types::interval::interval_ms_or_zero(self.args.interval.as_deref());
         let failed = cluster.failed_ops.iter().filter(|failed| {
-            let entry = &failed.entry;
             let is_rsc = rsc.is_none_or(|rsc| {
                 find(cluster, &failed.rsc, BaseNameMatch::Anonymous) == Some(rsc)
             });
-            let is_operation = self.args.operation.as_ref().is_none_or(|operation| {
-                entry
-                    .task
-                    .as_ref()
-                    .is_some_and(|task| task.eq_ignore_case(&operation.as_str().into()))
-                    && entry.interval_ms == interval_ms
-            });
-            is_rsc && is_operation && failed.node.eq_ignore_ascii_case(&cluster[node].name)
+            is_rsc && failed.node.eq_ignore_ascii_case(&cluster[node].name)
         });
-        let failed: BTreeSet<&str> = failed.map(|failed| &*failed.rsc).collect();
+        let (matching, others): (Vec<_>, Vec<_>) =
+            failed.partition(|failed| is_selected_operation(self.args, &failed.entry));
+        let failed: BTreeSet<&str> = matching.iter().map(|failed| &*failed.rsc).collect();
+        for other in others.iter().filter(|it| !failed.contains(&*it.rsc)) {
+            let (task, interval_ms) = (other.entry.task.as_ref(), other.entry.interval_ms);
+            self.output.error(&format!(
+                "warning: A failure of {} on {} remains. To clear it, use --operation={} \
+                 --interval={interval_ms}ms.",
+                other.rsc,
+                other.node,
+                task.map_or("", Task::as_str)
+            ));
+        }
         failed.into_iter().try_for_each(|id| self.send(Request::DeleteHistory, id, node))
     }
+}
+
+/// Whether a failure matches `--operation` and `--interval`, whose default is 0.
+fn is_selected_operation(args: &Args, entry: &HistoryEntry) -> bool {
+    let interval_ms = pcmk_types::interval::interval_ms_or_zero(args.interval.as_deref());
+    args.operation.as_ref().is_none_or(|operation| {
+        entry.task.as_ref().is_some_and(|task| task.eq_ignore_case(&operation.as_str().into()))
+            && entry.interval_ms == interval_ms
+    })
 }
 
 /// `--cleanup`: clears fail counts, and the history of the resources that have failed.
@@ -297,6 +311,9 @@ pub(super) fn cleanup(
     args: &Args,
     output: &mut Output,
 ) -> Result<(), CommandError> {
+    if args.interval.is_some() && args.operation.is_none() {
+        output.error("warning: --interval has no effect without --operation.");
+    }
     let mut cleaner = Cleaner::new(session, args, output)?;
     if let Some(rsc) = session.rsc {
         return clean_resource(&mut cleaner, rsc, session.node, Scope::Failures);

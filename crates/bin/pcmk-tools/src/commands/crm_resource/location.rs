@@ -407,10 +407,13 @@ pub(super) fn clear(
     let before = location_ids(&session.cluster);
     let name = resource.unwrap_or_default();
     let node = session.node.map(|node| session.cluster[node].name.to_string());
-    let cleared = match node {
-        _ if args.expired => clear_expired(session, resource, args),
-        Some(node) => clear_on(session, name, &node, true, args.force),
-        None => clear_everywhere(session, name, true, args.force),
+    let names = std::iter::once(name.to_owned()).chain(clone_alias(session));
+    let cleared = match args.expired {
+        true => clear_expired(session, resource, args),
+        false => Vec::from_iter(names).iter().try_for_each(|name| match &node {
+            Some(node) => clear_on(session, name, node, true, args.force),
+            None => clear_everywhere(session, name, true, args.force),
+        }),
     };
     if args.quiet {
         return Ok(cleared?);
@@ -421,6 +424,18 @@ pub(super) fn clear(
         output.info(&format!("Removing constraint: {id}"));
     }
     Ok(cleared?)
+}
+
+/// The ID of the resource in the selected clone, or of the selected resource's clone. A ban applies
+/// to the same instances under either ID.
+fn clone_alias(session: &Session) -> Option<String> {
+    let (cluster, rsc) = (&session.cluster, session.rsc?);
+    let clone = Some(cluster.uber_parent(rsc)).filter(|it| cluster.is_anonymous_clone(*it))?;
+    let alias = match rsc == clone {
+        true => *cluster[clone].children.first()?,
+        false => cluster[rsc].parent.filter(|parent| *parent == clone)?,
+    };
+    (!cluster.is_bundled(alias)).then(|| cluster[alias].def.id.to_string())
 }
 
 /// The IDs of all location constraints, sorted.

@@ -11,7 +11,8 @@ use crate::output::Output;
 use crate::resources::{BaseNameMatch, find};
 use crate::times::format_ctime;
 
-/// Lists the operation history, for `resource` and `--node` only if they are given.
+/// Lists the operation history, for `resource` and `--node` only if they are given. A group, clone
+/// or bundle stands for the resources in it.
 pub(super) fn list(
     session: &Session,
     resource: Option<&str>,
@@ -22,6 +23,13 @@ pub(super) fn list(
     let cluster = &session.cluster;
     let status = cluster.document.root().child("status");
     let states = status.into_iter().flat_map(NodeRef::elements);
+    let is_selected_resource = |id: &str| {
+        let found = find(cluster, id, BaseNameMatch::Anonymous);
+        let mut lineage = std::iter::successors(found, |rsc| cluster[*rsc].parent).skip(1);
+        resource.is_none_or(|name| {
+            name.eq_ignore_ascii_case(id) || lineage.any(|rsc| *cluster[rsc].def.id == *name)
+        })
+    };
     let mut elements = Vec::new();
     for (at, state) in states.filter(|state| state.is("node_state")).enumerate() {
         let Some(name) = state.attr("uname") else { continue };
@@ -34,7 +42,7 @@ pub(super) fn list(
         let histories = lists.into_iter().flat_map(NodeRef::elements);
         for (index, history) in histories.filter(|one| one.is("lrm_resource")).enumerate() {
             let id = history.attr("id").unwrap_or_default();
-            if resource.is_some_and(|resource| !resource.eq_ignore_ascii_case(id)) {
+            if !is_selected_resource(id) {
                 continue;
             }
             // The unpacked histories are in the same order as their XML elements.

@@ -18,6 +18,7 @@ use super::session::Session;
 use crate::cib_source::query_xpath;
 use crate::errno::ENOTUNIQ;
 use crate::output::{Destination, Format, Output};
+use crate::resources::{BaseNameMatch, find};
 
 const RESOURCES: &str = "resources";
 
@@ -42,7 +43,41 @@ pub(super) fn set(
     let result = update.run(rsc, resource, Selector::from_args(name, args));
     // After a failure, this still lists the attributes that were set.
     update.print_settings();
-    Ok(result?)
+    result?;
+    if args.attribute_kind == AttributeKind::Meta && !args.force {
+        warn_if_overridden(session, rsc, (name, value), output);
+    }
+    Ok(())
+}
+
+/// Warns of each primitive in `rsc` for which a new `target-role`, `is-managed` or `maintenance` is
+/// not in effect, because a rule does not apply or another value takes precedence.
+fn warn_if_overridden(
+    session: &mut Session,
+    rsc: RscIdx,
+    (name, value): (&str, &str),
+    output: &mut Output,
+) {
+    let id = session.cluster[rsc].id.to_string();
+    if !["target-role", "is-managed", "maintenance"].contains(&name) || session.reload().is_err() {
+        return;
+    }
+    let cluster = &session.cluster;
+    let mut stack = Vec::from_iter(find(cluster, &id, BaseNameMatch::Anonymous));
+    let mut overridden = BTreeSet::new();
+    while let Some(resource) = stack.pop().map(|it| &cluster[it]) {
+        stack.extend(&resource.children);
+        let is_effective = resource.meta(name).is_some_and(|it| it.eq_ignore_ascii_case(value));
+        if resource.kind() == ResourceKind::Primitive && !is_effective {
+            overridden.insert(&*resource.def.id);
+        }
+    }
+    for id in overridden {
+        output.error(&format!(
+            "warning: {name}={value} does not apply to {id} now. Check its own meta-attributes and \
+             their rules."
+        ));
+    }
 }
 
 /// `--delete-parameter`

@@ -239,11 +239,16 @@ impl Restart<'_> {
         std::thread::sleep(START_CHECK_DELAY);
         self.wait_for(stopped.clone(), &STARTS, |restart| {
             restart.reload("were started")?;
-            if is_disabled(&restart.session.cluster, restart.rsc) {
-                restart.output.error(&format!("{} was disabled during its restart.", restart.id));
+            let cluster = &restart.session.cluster;
+            let awaited =
+                stopped.iter().filter_map(|id| find(cluster, id, BaseNameMatch::Anonymous));
+            let mut awaited = std::iter::once(restart.rsc).chain(awaited);
+            if let Some(rsc) = awaited.find(|rsc| is_disabled(cluster, *rsc)) {
+                restart
+                    .output
+                    .error(&format!("{} was disabled during its restart.", cluster[rsc].id));
                 return Err(EAGAIN);
             }
-            let cluster = &restart.session.cluster;
             let mut active = restart.active_ids(cluster, None);
             let unsettled = unsettled_among(cluster, &stopped);
             active.retain(|id| !unsettled.contains(id));

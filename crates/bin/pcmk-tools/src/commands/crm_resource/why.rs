@@ -21,6 +21,7 @@ pub(super) fn why(
     let cluster = &session.cluster;
     let is_running = |rsc: RscIdx| !cluster.locations(rsc, LocationKind::Current).is_empty();
     let state = |rsc: RscIdx| if is_running(rsc) { "running" } else { "not running" };
+    print_blocked(session, output);
     let mut reason = Element::new("reason");
     let is_instance = resource.is_some_and(|name| name.contains(':'));
     let active = session.rsc.filter(|_| !is_instance).and_then(|rsc| active_instance(session, rsc));
@@ -68,6 +69,18 @@ pub(super) fn why(
     }
     suggest_explain(session, output);
     Ok(())
+}
+
+/// Warns of the selected resources that are blocked. They count as running, even after a failure.
+fn print_blocked(session: &Session, output: &mut Output) {
+    let cluster = &session.cluster;
+    for rsc in cluster.top_level.iter().copied() {
+        let is_selected = session.rsc.is_none_or(|it| cluster.outermost(it) == rsc);
+        if is_selected && cluster.any_has(rsc, RscFlags::BLOCKED) {
+            let id = &cluster[rsc].id;
+            output.error(&format!("warning: {id} is blocked. Run `systole why {id}`."));
+        }
+    }
 }
 
 /// The instance of an anonymous clone's resource that is active on `--node`, or else on any node.

@@ -4,6 +4,7 @@ use std::process;
 
 use cli_help::Opt;
 use pcmk_types::codes::{ExitCode, ReturnCode};
+use pcmk_types::key::clone_strip;
 use pcmk_types::score::{INFINITY, readable_score};
 
 use super::script::{
@@ -148,15 +149,23 @@ fn query(args: &CrmFailcountArgs) -> ExitCode {
         Err(code) => return query_failed(code.modern()),
     };
     let base_name = format!("fail-count-{}", args.resource);
-    let (mut name, mut count) = if args.operation.is_empty() {
-        match sum_attributes(&mut cib, &args.node, &format!("{base_name}#")) {
-            Ok(sum) => (base_name.clone(), sum),
-            Err(code) => return query_failed(code),
-        }
+    let suffix = match args.operation.is_empty() {
+        true => String::new(),
+        false => format!("#{}_{}", args.operation, args.interval_ms),
+    };
+    let mut name = format!("{base_name}{suffix}");
+    let members = members(&mut cib, &args.resource);
+    let count = if members.is_empty() && !suffix.is_empty() {
+        Ok(read_attribute(&mut cib, &args.node, &name))
     } else {
-        let name = format!("{base_name}#{}_{}", args.operation, args.interval_ms);
-        let count = read_attribute(&mut cib, &args.node, &name);
-        (name, count)
+        sum_fail_counts(&mut cib, &args.node, |id, operation| {
+            (id == args.resource || members.iter().any(|it| it == clone_strip(id)))
+                && (suffix.is_empty() || suffix[1..] == *operation)
+        })
+    };
+    let mut count = match count {
+        Ok(count) => count,
+        Err(code) => return query_failed(code),
     };
     // Pacemaker before 1.1.17 kept one count for all operations of a resource.
     if count == "0" {
@@ -187,11 +196,26 @@ fn read_attribute(cib: &mut CibSource, node: &str, name: &str) -> String {
     values.collect::<Vec<_>>().join("\n")
 }
 
-/// The sum of the node's transient attributes whose names start with `prefix`, as a score.
-fn sum_attributes(cib: &mut CibSource, node: &str, prefix: &str) -> Result<String, ReturnCode> {
+/// The IDs of the primitives in a group or clone. Only primitives have fail counts.
+fn members(cib: &mut CibSource, id: &str) -> Vec<String> {
+    let Ok(resources) = query_xpath(cib, "/cib/configuration/resources") else { return Vec::new() };
+    let mut parents = resources.root().descendants().filter(|it| !it.is("primitive"));
+    let parent = parents.find(|it| it.attr("id") == Some(id));
+    let primitives =
+        parent.into_iter().flat_map(|it| it.descendants().filter(|it| it.is("primitive")));
+    primitives.filter_map(|it| it.attr("id").map(str::to_owned)).collect()
+}
+
+/// The sum of a node's fail counts, as a score. `is_selected` gets the resource and the operation
+/// of each, such as `monitor_10000`.
+fn sum_fail_counts(
+    cib: &mut CibSource,
+    node: &str,
+    is_selected: impl Fn(&str, &str) -> bool,
+) -> Result<String, ReturnCode> {
     let xpath = format!(
         "/cib/status/node_state{}/transient_attributes/instance_attributes\
-         /nvpair[starts-with(@name,'{prefix}')]",
+         /nvpair[starts-with(@name,'fail-count-')]",
         nodes::name_predicate("uname", node)
     );
     let found = match query_xpath(cib, &xpath) {
@@ -199,7 +223,10 @@ fn sum_attributes(cib: &mut CibSource, node: &str, prefix: &str) -> Result<Strin
         found => found?,
     };
     let root = found.root();
-    let pairs = std::iter::once(root).chain(root.elements());
+    let pairs = std::iter::once(root).chain(root.elements()).filter(|pair| {
+        let name = pair.attr("name").and_then(|name| name.strip_prefix("fail-count-"));
+        name.and_then(|it| it.split_once('#')).is_some_and(|(id, op)| is_selected(id, op))
+    });
     let mut sum = 0_u64;
     for value in pairs.filter_map(|pair| pair.attr("value")) {
         match value.parse::<u64>() {
