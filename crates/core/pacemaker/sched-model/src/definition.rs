@@ -85,6 +85,12 @@ impl ResourceDefinition {
         is("type", "remote") && is("class", "ocf") && is("provider", "pacemaker")
     }
 
+    /// Whether there are monitors, and all are disabled, as after `pcs resource unmanage --monitor`.
+    pub fn has_only_disabled_monitors(&self) -> bool {
+        let mut monitors = self.ops.iter().filter(|op| op.interval_ms > 0).peekable();
+        monitors.peek().is_some() && monitors.all(|op| !op.enabled)
+    }
+
     /// The operation with this name and interval. An operation named `migrate` applies to both
     /// `migrate_to` and `migrate_from`.
     pub fn op(&self, name: &Task, interval_ms: u32, with_disabled: bool) -> Option<&OpConfig> {

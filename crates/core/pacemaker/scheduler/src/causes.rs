@@ -158,13 +158,6 @@ fn set_meta_remedy(
     format!("To {goal}, run `crm_resource -r {id} --meta -p {name} -v {value}{force}`.")
 }
 
-/// Whether a resource has monitors, and all are disabled, as after `pcs resource unmanage --monitor`.
-pub fn has_only_disabled_monitors(cluster: &Cluster, rsc: RscIdx) -> bool {
-    let ops = cluster[rsc].def.ops.iter();
-    let mut monitors = ops.filter(|op| op.interval_ms > 0).peekable();
-    monitors.peek().is_some() && monitors.all(|op| !op.enabled)
-}
-
 pub(crate) fn stop_all(cluster: &Cluster) -> Cause {
     let remedy = "To start resources, run `crm_attribute --name stop-all-resources --delete`.";
     option(cluster, "stop-all-resources").with_remedy(remedy)
@@ -251,7 +244,7 @@ pub(crate) fn unmanaged(cluster: &Cluster, rsc: RscIdx) -> Cause {
             let subject = if holder == rsc { "it" } else { id };
             let setting = (name, &*(!value).to_string());
             let mut remedy = set_meta_remedy(cluster, "manage it again", holder, setting);
-            if has_only_disabled_monitors(cluster, rsc) {
+            if resource.def.has_only_disabled_monitors() {
                 remedy += " Its monitors have enabled=false, so enable them too.";
             }
             return cause(&format!("{subject} is unmanaged ({name}={value})")).with_remedy(remedy);
@@ -301,7 +294,8 @@ pub(crate) fn unavailable(cluster: &Cluster, node: NodeIdx) -> Cause {
     let (state, remedy) = if let Some(held) = &held {
         (held.as_str(), hold.map(|it| it.remedy.clone()))
     } else if details.unclean && cluster.can_fence(node) && !has_managed_resource(cluster) {
-        let remedy = format!("End the maintenance, or run `stonith_admin --reboot {name}`.");
+        let remedy =
+            format!("Let the cluster manage a resource, or run `stonith_admin --reboot {name}`.");
         ("unclean, but is not fenced while no resource is managed", Some(remedy))
     } else if details.unclean && cluster.can_fence(node) {
         ("unclean and will be fenced", None)

@@ -46,7 +46,7 @@ mod schedule;
 mod score_log;
 mod settling;
 
-pub use causes::{has_only_disabled_monitors, maintenance_caveat, maintenance_rule};
+pub use causes::{maintenance_caveat, maintenance_rule};
 pub use changes::{ChangeKind, NodeChange, ResourceChange};
 pub use explain::{
     ActionReport, Explanation, FenceReport, NO_ACTION, NodeReport, ResourceReport, Subject,

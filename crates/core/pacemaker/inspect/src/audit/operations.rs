@@ -118,7 +118,7 @@ fn check_monitors(plan: &Plan, primitive: &Primitive<'_>, report: &mut Report) {
     for (role, _) in needed.iter().filter(|(_, any)| !any.iter().any(|it| roles.contains(it))) {
         let message =
             format!("{id} has no recurring monitor{role}, so a failure would go unnoticed.");
-        let step = if scheduler::has_only_disabled_monitors(plan, rsc) {
+        let step = if primitive.def.has_only_disabled_monitors() {
             "Remove enabled=false from its monitor operations.".to_owned()
         } else {
             format!("Add a monitor operation{role} with its own, nonzero interval.")

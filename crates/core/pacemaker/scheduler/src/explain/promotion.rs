@@ -4,7 +4,7 @@ use pcmk_types::Task;
 use pcmk_types::score::{INFINITY, parse_score, readable_score};
 use sched_model::reasons::Cause;
 use sched_model::role::NoQuorumPolicy;
-use sched_model::{ActionFlags, NodeIdx, Role, RscFlags, RscIdx};
+use sched_model::{NodeIdx, Role, RscFlags, RscIdx};
 
 use crate::assignment::found_promotions::{PRESUMED_SCORE, is_score_presumed};
 use crate::causes;
@@ -64,9 +64,7 @@ impl Plan {
                     .with_remedy(CHECK_SCORES)
             }
         });
-        let demote = self.required(rsc, &Task::Demote);
-        if let Some(demote) = demote.filter(|it| !self.actions[*it].is(ActionFlags::ADDED_TO_GRAPH))
-        {
+        if let Some(demote) = self.left_out(rsc, &Task::Demote) {
             return Some(("cannot be demoted", self.blocker(rsc, demote)));
         }
         Some((if is_promoted { "will be demoted" } else { "will not be promoted" }, reason))

@@ -252,9 +252,7 @@ impl Plan {
             let cause = Cause::new("hold", text).with_remedy(&*hold.remedy);
             return Verdict::new("cannot be recovered", cause);
         }
-        let is_left_out =
-            |it: &ActionIdx| is_active && !self.actions[*it].is(ActionFlags::ADDED_TO_GRAPH);
-        let left_out = || self.required(rsc, &Task::Stop).filter(is_left_out);
+        let left_out = || self.left_out(rsc, &Task::Stop).filter(|_| is_active);
         if let Some(stop) = self.unrunnable(rsc, &Task::Stop).or_else(left_out) {
             return Verdict::new("cannot be stopped", self.blocker(rsc, stop));
         }
@@ -542,6 +540,11 @@ impl Plan {
             let action = &self.actions[*idx];
             action.task == *task && action.node.is_some() && !action.is(ActionFlags::OPTIONAL)
         })
+    }
+
+    /// A required action that the graph lacks, and that must therefore not be announced.
+    pub(super) fn left_out(&self, rsc: RscIdx, task: &Task) -> Option<ActionIdx> {
+        self.required(rsc, task).filter(|it| !self.actions[*it].is(ActionFlags::ADDED_TO_GRAPH))
     }
 
     /// A required action that cannot run although its node is online.
