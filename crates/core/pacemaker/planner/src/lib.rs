@@ -30,6 +30,7 @@ mod remotes;
 pub mod simulation;
 mod status;
 mod stranded;
+mod unlisted;
 mod unprobed;
 mod unprobed_targets;
 mod unreachable;
@@ -57,6 +58,7 @@ use self::notable::Notable;
 pub use self::pending::{busy_resources, pending_actions};
 pub use self::status::{carried_claim, is_lost, may_be_active, may_be_promoted};
 pub use self::stranded::Removal;
+pub use self::unlisted::unlisted_nodes;
 pub use self::version::dc_version;
 
 /// The mutations of the specification.
@@ -138,10 +140,11 @@ impl Planner {
 
     fn correct_histories(
         &mut self,
-        cib: Document,
+        mut cib: Document,
         unpack_options: UnpackOptions,
         options: &ClusterOptions,
     ) -> (Document, Doubts) {
+        unlisted::restore_entries(&mut cib);
         let lacks_quorum = !is_true(cib.root().attr("have-quorum"));
         let is_frozen = options.no_quorum == NoQuorumPolicy::Freeze && lacks_quorum;
         let mut unseen = self.unseen.update(cib.root());
@@ -246,6 +249,7 @@ pub fn observed(cib: &Document, unpack_options: UnpackOptions) -> Document {
     if !is_saved_input(cib) {
         expiry::keep_open_entries(&mut status, &Notable::of(cib), unpack_options.now);
         corrections::drop_ended_connections(&mut status);
+        unlisted::restore_entries(&mut status);
         Verdict::mark_observed(&mut status);
     }
     status

@@ -25,13 +25,19 @@ pub(crate) struct DcView<'a> {
 
 pub(crate) struct SchedulerInput {
     pub(crate) cib: Document,
-    /// The corrected states of absent nodes. The input has them, and the caller must write them to
-    /// the real CIB, like those of the next two fields.
+    pub(crate) corrections: Corrections,
+}
+
+/// What the caller must write to the real CIB. The input has the node states already.
+pub(crate) struct Corrections {
+    /// The corrected states of absent nodes.
     pub(crate) absent: Vec<Document>,
     /// The corrected states of members that the CIB wrongly expects to be down.
     pub(crate) rejoined: Vec<Document>,
     /// The corrected states of idle nodes, whose histories and attributes must be deleted too.
     pub(crate) idle: Vec<Document>,
+    /// A `<nodes>` with the members that the configuration lacks.
+    pub(crate) unlisted: Option<Document>,
 }
 
 pub(crate) fn build(view: DcView<'_>, cib: NodeRef<'_>) -> SchedulerInput {
@@ -52,7 +58,8 @@ pub(crate) fn build(view: DcView<'_>, cib: NodeRef<'_>) -> SchedulerInput {
             let _ = input.remove(child);
         }
     }
-    SchedulerInput { cib: input, absent, rejoined, idle }
+    let unlisted = absent::unlisted_members(view, cib);
+    SchedulerInput { cib: input, corrections: Corrections { absent, rejoined, idle, unlisted } }
 }
 
 /// The options as the scheduler will read them. The controller's copy may be slightly older.

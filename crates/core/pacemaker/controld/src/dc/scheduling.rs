@@ -10,7 +10,7 @@ use sansio::edge::{Level, Output, PersistId};
 use sansio::{Mono, mutant};
 
 use super::fencing::{FencingCause, FencingState};
-use super::sched_input::{self, DcView};
+use super::sched_input::{self, Corrections, DcView};
 use super::transition::Transition;
 use crate::dc::remote_watch::Absences;
 use crate::fsm::{Fsm, RECHECK, Scheduling, Signal, State};
@@ -145,6 +145,11 @@ impl Scheduler<'_> {
             return self.rt.fail(Level::Error, format!("Could not contact the scheduler: {error}"));
         }
         self.set_step(Scheduling::Calculating { reference, deadline, is_stale: false });
+        self.write_corrections(&observed.corrections);
+    }
+
+    /// Writes to the real CIB what the DC has corrected in the scheduler's input.
+    fn write_corrections(&mut self, observed: &Corrections) {
         for state in &observed.absent {
             let name = state.root().attr("uname").unwrap_or_default();
             let text = format!("Node {name} is absent and is not known to have shut down cleanly");
@@ -164,6 +169,14 @@ impl Scheduler<'_> {
         for state in &observed.rejoined {
             let description = "Correction of a member's expected state";
             self.cib.update(self.rt, CibRequest::modify("status", state), description);
+        }
+        if let Some(list) = &observed.unlisted {
+            self.rt.log(Level::Warning, "Restoring the node entries of current members");
+            self.cib.update(
+                self.rt,
+                CibRequest::modify("nodes", list),
+                "Update of the node entries",
+            );
         }
     }
 

@@ -61,6 +61,7 @@ pub(super) const UUID: &str = "11111111-0000-4000-8000-000000000001";
 const CIB: &str = "<cib admin_epoch=\"0\" epoch=\"5\" num_updates=\"3\" crm_feature_set=\"3.19.6\" \
      validate-with=\"pacemaker-3.9\"><configuration><nodes/><constraints/></configuration><status/></cib>";
 
+const LISTED: &str = "<nodes><node id='1'/><node id='2'/><node id='3'/></nodes>";
 const NODES: &str = "<nodes><node id='1' uname='n1'><instance_attributes id='own'>\
      <nvpair id='rest' name='standby' value='off'/></instance_attributes></node>\
      <node id=\"2\" uname=\"n2\"/>\
@@ -502,7 +503,7 @@ impl Kit {
         let call = attr(text, "cib_callid").expect("a request has one");
         let status = format!("<status>{}</status>", self.states);
         let whole = CIB.replace("<status/>", &status);
-        let whole = whole.replace("<nodes/>", &format!("<nodes/>{}", self.configuration));
+        let whole = whole.replace("<nodes/>", &format!("{LISTED}{}", self.configuration));
         let delta = attr(text, "base").filter(|_| self.sends_deltas).map(|base| {
             let nodes = Document::parse(whole.as_bytes()).expect("XML").count() - 1;
             format!("<systole_delta base='{base}' nodes='{nodes}'/>")

@@ -23,7 +23,7 @@ fn marked(kit: &Kit, options: &[(&str, &str)], n3_expected: &str) -> Vec<String>
     );
     let cib = Document::parse(cib.as_bytes()).expect("XML");
     let view = DcView { now: kit.now, fsm: &kit.core.fsm, nodes: &kit.core.nodes, has_sbd: false };
-    let states = sched_input::build(view, cib.root()).absent;
+    let states = sched_input::build(view, cib.root()).corrections.absent;
     let fenced = states.iter().map(Document::root).filter(|s| s.attr("expected") == Some("member"));
     fenced.filter_map(|state| Some(state.attr("uname")?.to_owned())).collect()
 }
@@ -67,4 +67,18 @@ pub(super) fn a_failed_probe_starts_nothing_while_a_member_is_unknown() {
         kit.plan(&plan(50, &of_clone(&action(1, task, "id=\"web\"", 3, ""))));
         assert_eq!(kit.is_action_pending(1), begins, "{task}: {}", kit.states);
     }
+}
+
+/// [CTRL-88]
+#[test]
+fn the_deleted_entry_of_a_member_is_restored() {
+    let mut kit = Kit::idle_dc();
+    let cib = "<cib><configuration><nodes><node id='1'/></nodes></configuration><status>\
+               <node_state id='1' uname='n1' in_ccm='5'/><node_state id='2' uname='n2' in_ccm='5'/>\
+               <node_state id='3' uname='n3' in_ccm='5'/></status></cib>";
+    let cib = Document::parse(cib.as_bytes()).expect("XML");
+    kit.lose_node(3);
+    let view = DcView { now: kit.now, fsm: &kit.core.fsm, nodes: &kit.core.nodes, has_sbd: false };
+    let list = sched_input::build(view, cib.root()).corrections.unlisted.expect("n2 lacks one");
+    assert_eq!(Vec::from_iter(list.root().elements().filter_map(|it| it.attr("uname"))), ["n2"]);
 }

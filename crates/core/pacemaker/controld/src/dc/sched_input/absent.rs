@@ -9,7 +9,7 @@ use super::DcView;
 use crate::nodes::status::{Fields, node_state, unseen_state};
 use crate::nodes::{Expected, JoinPhase, Nodes};
 use crate::options::Options;
-use crate::xml::set_root;
+use crate::xml::{add, element, set_root};
 
 /// Corrected states for absent nodes that the CIB shows as present, or as safely down.
 pub(super) fn absent_nodes(view: DcView<'_>, options: &Options, cib: NodeRef<'_>) -> Vec<Document> {
@@ -37,6 +37,18 @@ pub(super) fn rejoined_members(view: DcView<'_>, cib: NodeRef<'_>) -> Vec<Docume
         record.join == JoinPhase::Confirmed && record.expected == Some(Expected::Member)
     });
     joined.filter_map(|node| node_state(view.nodes, view.fsm, node, Fields::ALL)).collect()
+}
+
+/// [CTRL-88] A `<nodes>` with the entries that members lack, or `None` if all have one.
+pub(super) fn unlisted_members(view: DcView<'_>, cib: NodeRef<'_>) -> Option<Document> {
+    let is_member =
+        |state: &NodeState<'_>| node_id(*state).is_some_and(|it| view.nodes.is_active(it));
+    let mut list = element("nodes", &[]);
+    let root = list.root().id();
+    for state in planner::unlisted_nodes(cib).filter(is_member) {
+        add(&mut list, root, "node", &[("id", state.id()), ("uname", state.name())]);
+    }
+    list.root().first_child().is_some().then_some(list)
 }
 
 /// [PLAN-3] The states of nodes that have run no resource manager since they booted, and that the
