@@ -409,15 +409,21 @@ impl Histories {
     /// Only the caller knows whether the node is the same: a remote node's entries name its host.
     pub fn is_requested_after(&self, one: EntryId, two: EntryId, same_node: bool) -> bool {
         let (a, b) = (&self[one], &self[two]);
-        let is_comparable = !same_node && a.interval_ms == 0 && b.interval_ms == 0;
         let shares_host = !same_node && a.on_node().is_some() && a.on_node() == b.on_node();
-        match a.transition().zip(b.transition()).filter(|_| is_comparable) {
-            Some(((x, dc), (y, other_dc))) if dc == other_dc && x != y && x.min(y) >= 0 => {
-                compare_transition_numbers(x, y).is_gt()
-            }
+        match self.transition_order(one, two) {
+            Some(order) if !same_node && order.is_ne() => order.is_gt(),
             _ if shares_host && a.call_id.min(b.call_id) >= 0 => a.last_change > b.last_change,
             _ => self.compare(one, two, same_node).is_gt(),
         }
+    }
+
+    /// The order of the transitions of two one-shot actions, if one DC has requested both.
+    pub(crate) fn transition_order(&self, one: EntryId, two: EntryId) -> Option<Ordering> {
+        let (a, b) = (&self[one], &self[two]);
+        let ((x, dc), (y, other_dc)) = a.transition().zip(b.transition())?;
+        let is_comparable =
+            a.interval_ms == 0 && b.interval_ms == 0 && dc == other_dc && x.min(y) >= 0;
+        is_comparable.then(|| compare_transition_numbers(x, y))
     }
 
     /// The positions in `sorted` of the last start and of the last completed stop, or -1 for none.

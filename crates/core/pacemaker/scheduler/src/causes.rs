@@ -185,9 +185,25 @@ fn has_left_resources(cluster: &Cluster, node: NodeIdx) -> bool {
     !(state.online || state.unclean || state.is_remote() || state.running.is_empty())
 }
 
-/// The sentence that follows the advice to end the maintenance of `node`, or of the whole cluster, if
-/// that would fence a node which has shut down. It begins with a space, or is empty.
+/// The sentences that follow the advice to end the maintenance of `node`, or of the whole cluster, if
+/// that would fence a node or stop a resource. Each begins with a space.
 pub fn maintenance_caveat(cluster: &Cluster, node: Option<NodeIdx>) -> String {
+    shutdown_caveat(cluster, node) + &ticket_caveat(cluster)
+}
+
+/// A restart of the whole cluster erases the tickets, while their resources keep running.
+fn ticket_caveat(cluster: &Cluster) -> String {
+    let missed = cluster.tickets.iter().filter(|(_, ticket)| ticket.is_missed);
+    let caveat = |name| {
+        format!(
+            " Grant ticket {name} first if no other site holds it: its loss-policy applies when the \
+             maintenance ends."
+        )
+    };
+    missed.map(|(name, _)| caveat(name)).collect()
+}
+
+fn shutdown_caveat(cluster: &Cluster, node: Option<NodeIdx>) -> String {
     let is_at_risk = |it: &&NodeIdx| {
         node.map_or(!cluster[**it].maintenance, |node| node == **it)
             && has_left_resources(cluster, **it)
@@ -296,7 +312,10 @@ pub(crate) fn unavailable(cluster: &Cluster, node: NodeIdx) -> Cause {
     } else if details.unclean && cluster.can_fence(node) && !has_managed_resource(cluster) {
         let remedy =
             format!("Let the cluster manage a resource, or run `stonith_admin --reboot {name}`.");
-        ("unclean, but is not fenced while no resource is managed", Some(remedy))
+        (
+            "unclean, but is not fenced while no resource is managed",
+            Some(remedy + &ticket_caveat(cluster)),
+        )
     } else if details.unclean && cluster.can_fence(node) {
         ("unclean and will be fenced", None)
     } else if details.unclean && !cluster.quorate && !details.online {

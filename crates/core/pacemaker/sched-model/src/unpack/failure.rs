@@ -7,8 +7,8 @@ use sansio::mutant;
 use super::history_entry::RecordedOp;
 use crate::cluster::Cluster;
 use crate::flags::RscFlags;
-use crate::history::EntryId;
-use crate::ids::RscIdx;
+use crate::history::{EntryId, HistoryEntry, RscHistory};
+use crate::ids::{NodeIdx, RscIdx};
 use crate::reasons::Cause;
 use crate::role::{OnFail, Role};
 
@@ -79,6 +79,21 @@ impl Cluster {
             }
             self.ban_everywhere(rsc);
         }
+    }
+
+    /// [SCHED-134] Whether a resource counts as active on a node only because its probe has failed.
+    pub fn has_only_failed_probe(&self, rsc: RscIdx, node: NodeIdx) -> bool {
+        let name = self.name_in_history(rsc);
+        let histories = self.histories.for_resource(&self[node].name, &name);
+        let entries = histories.flat_map(RscHistory::entries).map(|it| &self.histories[it]);
+        let others = Vec::from_iter(entries.filter(|it| it.task != Some(Task::Stop)));
+        let is_failed_probe = |entry: &&HistoryEntry| {
+            let states = [ocf::OK, ocf::PROMOTED, ocf::DEGRADED, ocf::DEGRADED_PROMOTED];
+            entry.is_probe()
+                && !(entry.is_pending() || entry.is_recovered())
+                && entry.rc.is_some_and(|rc| !states.contains(&rc))
+        };
+        self.verdict.is_planned && !others.is_empty() && others.iter().all(is_failed_probe)
     }
 
     /// [CLAIM-17] Whether an instance that a failed stop has blocked counts for `promoted-max`.

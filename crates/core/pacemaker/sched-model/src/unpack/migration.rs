@@ -4,6 +4,7 @@
 //! the source. It is *partial* if only the first has completed, and *dangling* if only the stop is
 //! missing.
 
+use std::cmp::Ordering;
 use std::sync::Arc;
 
 use pcmk_types::boolean::is_true;
@@ -189,6 +190,22 @@ impl Cluster {
             || self.found_stopped_after(rsc, node, entry, same_node)
     }
 
+    /// [MIGRATE-2] Whether the DC has had the target act no earlier than the source's recovery from a
+    /// failed `migrate_to`. That needs neither the clocks nor the transition of the migration.
+    fn has_recovered_target(&self, rsc: &str, ends: &MigrationEnds, migrate_to: EntryId) -> bool {
+        let entries = |node| self.histories.for_resource(node, rsc).flat_map(RscHistory::entries);
+        let is_stop = |entry: &EntryId| self.histories[*entry].task == Some(Task::Stop);
+        let mut stops = entries(&ends.source).filter(is_stop);
+        let stop = stops.find(|it| self.histories.compare(*it, migrate_to, true).is_gt());
+        stop.filter(|_| self.verdict.is_planned_or_observed()).is_some_and(|stop| {
+            entries(&ends.target).any(|entry| {
+                (is_stop(&entry)
+                    || self.histories[entry].task.as_ref().is_some_and(follows_arrival))
+                    && self.histories.transition_order(entry, stop).is_some_and(Ordering::is_ge)
+            })
+        })
+    }
+
     pub(super) fn unpack_migrate_to_success(&mut self, op: &RecordedOp) {
         let RecordedOp { rsc, node, entry, .. } = *op;
         let Some(migration_ends) = self.migration_ends(entry, Some(node), None) else { return };
@@ -261,6 +278,7 @@ impl Cluster {
         let from = self.if_succeeded(self.find_migrate_from(&id, &migration_ends));
         if !self.is_unknown_on(&id, &migration_ends.target)
             && !self.changed_after_migration(&id, &migration_ends.target, Some(entry), from)
+            && !self.has_recovered_target(&id, &migration_ends, entry)
         {
             let target = self.node_named(&migration_ends.target);
             if let Some(target) = target.filter(|target| self.is_reachable_end(*target)) {

@@ -7,7 +7,7 @@ use pcmk_types::score::INFINITY;
 use crate::cluster::Cluster;
 use crate::flags::RscFlags;
 use crate::history::NodeState;
-use crate::ids::NodeIdx;
+use crate::ids::{NodeIdx, RscIdx};
 use crate::node::NodeKind;
 use crate::role::Role;
 
@@ -113,6 +113,17 @@ impl Cluster {
             self.log_membership(node, "is active");
         }
         member > 0
+    }
+
+    /// [SCHED-132] Keeps a member in maintenance until it has joined, if its clean shutdown has left
+    /// a managed resource running. No action can run there, so a move would only stop the dependents.
+    pub(super) fn prolong_maintenance(&mut self, rsc: RscIdx, node: NodeIdx) {
+        let state = &self[node];
+        let is_rejoining = state.pending && !state.expected_up && !state.unclean;
+        let is_left = self[rsc].role > Role::Stopped && self[rsc].is(RscFlags::MANAGED);
+        if self.verdict.is_planned && is_rejoining && is_left {
+            self[node].maintenance = true;
+        }
     }
 
     fn log_membership(&self, node: NodeIdx, state: &str) {

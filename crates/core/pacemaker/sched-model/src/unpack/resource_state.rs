@@ -274,6 +274,7 @@ impl Cluster {
     /// This corresponds to upstream's `process_rsc_state`.
     fn apply_state(&mut self, rsc: RscIdx, node: NodeIdx, on_fail: OnFail) {
         self.mark_known(rsc, node);
+        self.prolong_maintenance(rsc, node);
         self.fence_if_lost(rsc, node);
         // [CTRL-68] The node stays clean, so that its other resources can be stopped.
         let blocks = on_fail == OnFail::Fence && self.is_member_with_fencing_hold(node);

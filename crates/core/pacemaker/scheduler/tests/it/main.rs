@@ -37,4 +37,5 @@ mod roles;
 mod settling;
 mod summaries;
 mod tags;
+mod tickets;
 mod unfencing;

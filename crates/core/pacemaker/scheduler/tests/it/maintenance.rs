@@ -199,3 +199,18 @@ fn a_lost_node_is_not_said_to_be_fenced_during_maintenance() {
     let cause = plan.unavailability(plan.node_named("one").unwrap()).unwrap();
     assert_eq!(cause.text, "one is unclean, but is not fenced while no resource is managed");
 }
+
+/// [SCHED-132]
+#[test]
+fn the_dependents_keep_running_until_a_node_has_joined_after_its_maintenance() {
+    let joining = r#"in_ccm="true" crmd="offline" join="down" expected="down""#;
+    let small = |planner| {
+        let small =
+            with_fencing(TestCluster::of(2)).primitive("db", &[], "").primitive("app", &[], "");
+        let small = small.constraint("<rsc_order id='o' first='db' then='app'/>");
+        small.ran(0, "db", "start", 0).ran(1, "app", "start", 0).state(0, joining).status(planner)
+    };
+    assert_eq!(["", PLANNED].map(|it| has(&small(it), "app_stop_0")), [true, false]);
+    let advice = text(&small(PLANNED), "db").pop().unwrap();
+    assert!(advice.contains("Make sure that Pacemaker runs on one"), "{advice}");
+}

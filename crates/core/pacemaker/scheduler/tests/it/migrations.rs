@@ -261,3 +261,30 @@ fn no_end_of_a_failed_migration_is_the_expected_instance() {
     };
     assert_eq!([is_started(""), is_started(PLANNED)], [false, true]);
 }
+
+/// [MIGRATE-2] The clock of the target is behind, and the migration has no transition.
+#[test]
+fn a_target_that_has_stopped_after_the_recovery_of_the_source_is_not_active() {
+    let op = |task: &str, call: u32, rc: u32, transition: i32, time: u32| {
+        format!(
+            "<lrm_rsc_op id='vm_{task}' operation='{task}' operation_key='vm_{task}_0' interval='0' \
+             call-id='{call}' rc-code='{rc}' op-status='0' last-rc-change='{time}' \
+             transition-key='1:{transition}:0:0f0f0f0f-0000-0000-0000-000000000000' \
+             transition-magic='0:{rc};1:{transition}:0:0f0f0f0f-0000-0000-0000-000000000000' \
+             migrate_source='one' migrate_target='two'/>"
+        )
+    };
+    let history = |ops| format!("<lrm_resource id='vm' class='lsb' type='vm'>{ops}</lrm_resource>");
+    for (transition, is_active) in [(2, true), (3, false), (4, false)] {
+        let small = cluster(2)
+            .primitive("vm", &[MIGRATABLE], "")
+            .history(0, history(op("migrate_to", 1, 1, -1, 90) + &op("stop", 2, 0, 3, 91)))
+            .history(1, history(op("stop", 7, 0, transition, 50)));
+        let plan = small.status(PLANNED).plan();
+        assert_eq!(
+            !plan[plan.find("vm").unwrap()].running_on.is_empty(),
+            is_active,
+            "{transition}"
+        );
+    }
+}

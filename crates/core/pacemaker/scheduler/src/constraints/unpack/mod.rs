@@ -24,9 +24,15 @@ const LOG_FUNCTION: &str = "pcmk__unpack_constraints";
 /// unclean.
 pub(crate) fn unpack_constraints(cluster: &mut Cluster) -> Constraints {
     let constraints = Constraints::new(cluster.resources.len());
-    let mut unpacker = ConstraintUnpacker { cluster, constraints };
+    let mut unpacker = ConstraintUnpacker {
+        cluster,
+        constraints,
+        losses: ticket::TicketLosses::default(),
+        is_ticket: false,
+    };
     unpacker.apply_node_health();
     unpacker.unpack_section();
+    unpacker.apply_freezes();
     if unpacker.cluster.verdict.is_planned {
         unpacker.constraints.orderings.enforce_mandatory();
     }
@@ -36,6 +42,9 @@ pub(crate) fn unpack_constraints(cluster: &mut Cluster) -> Constraints {
 struct ConstraintUnpacker<'a> {
     cluster: &'a mut Cluster,
     constraints: Constraints,
+    losses: ticket::TicketLosses,
+    /// Whether the current constraint is an `rsc_ticket`.
+    is_ticket: bool,
 }
 
 impl AddOrderings for ConstraintUnpacker<'_> {
@@ -68,6 +77,7 @@ impl ConstraintUnpacker<'_> {
             if lifetime.is_some_and(|lifetime| !applies(lifetime, &context)) {
                 continue;
             }
+            self.is_ticket = constraint.is("rsc_ticket");
             match constraint.name() {
                 "rsc_order" => self.unpack_order(constraint),
                 "rsc_colocation" => self.unpack_colocation(constraint),
@@ -165,10 +175,11 @@ impl ConstraintUnpacker<'_> {
         let unprobed = || {
             let instance = self.cluster.find(&format!("{name}:0"))?;
             let is_anonymous = self.cluster.is_anonymous_clone(self.cluster.uber_parent(instance));
-            // A cloned group never gets one, so a constraint that names it has no effect.
+            // A cloned group never gets one, so only a ticket constraint can name it.
             let is_primitive =
                 self.cluster[instance].kind() == sched_model::ResourceKind::Primitive;
-            (is_anonymous && is_primitive && self.cluster.verdict.is_planned).then_some(instance)
+            let is_named = self.is_ticket || is_anonymous && is_primitive;
+            (is_named && self.cluster.verdict.is_planned).then_some(instance)
         };
         let rsc = self.cluster.find(name).or_else(unprobed)?;
         Some(if &*self.cluster[rsc].id == name { rsc } else { self.cluster.uber_parent(rsc) })

@@ -1,5 +1,7 @@
 //! Unpacks `rsc_ticket` constraints, and applies those whose ticket is missing.
 
+use std::collections::BTreeSet;
+
 use ha_xml::NodeRef;
 use pcmk_types::score::INFINITY;
 use sched_model::report::{ReportKind, WarnOnce};
@@ -9,6 +11,15 @@ use super::ConstraintUnpacker;
 use super::sets::Operands;
 use crate::constraints::tickets::ticket_cause;
 use crate::constraints::{LossPolicy, TicketConstraint};
+
+/// The active resources that have lost a ticket.
+#[derive(Default)]
+pub(super) struct TicketLosses {
+    /// Those with `loss-policy=freeze`.
+    frozen: Vec<(RscIdx, TicketConstraint)>,
+    /// Those with another policy.
+    forced: BTreeSet<RscIdx>,
+}
 
 impl ConstraintUnpacker<'_> {
     pub(super) fn unpack_ticket(&mut self, xml: NodeRef<'_>) {
@@ -138,6 +149,12 @@ impl ConstraintUnpacker<'_> {
     fn apply_loss_policy(&mut self, rsc: RscIdx, constraint: &TicketConstraint) {
         let role_matches =
             constraint.role == Role::Unknown || constraint.role == self.cluster[rsc].role;
+        if let Some(ticket) = self.cluster.tickets.get_mut(&constraint.ticket) {
+            ticket.is_missed |= role_matches;
+        }
+        if role_matches && constraint.loss_policy != LossPolicy::Freeze {
+            self.losses.forced.insert(rsc);
+        }
         match constraint.loss_policy {
             LossPolicy::Stop => self.ban_for_ticket(rsc, constraint),
             LossPolicy::Demote => {
@@ -148,16 +165,32 @@ impl ConstraintUnpacker<'_> {
             LossPolicy::Fence if role_matches => {
                 self.ban_for_ticket(rsc, constraint);
                 for node in self.cluster[rsc].running_on.clone() {
-                    self.cluster.fence_node(node, "deadman ticket was lost", false);
+                    if !self.cluster.has_only_failed_probe(rsc, node) {
+                        self.cluster.fence_node(node, "deadman ticket was lost", false);
+                    }
                 }
             }
-            LossPolicy::Freeze if role_matches => {
-                self.cluster.record_freeze(rsc);
-                self.cluster[rsc].flags.remove(RscFlags::MANAGED);
-                self.cluster[rsc].flags.insert(RscFlags::BLOCKED);
+            LossPolicy::Freeze if role_matches && self.cluster.verdict.is_planned => {
+                self.losses.frozen.push((rsc, constraint.clone()));
             }
+            LossPolicy::Freeze if role_matches => self.freeze(rsc),
             LossPolicy::Fence | LossPolicy::Freeze => {}
         }
+    }
+
+    /// [SCHED-133] Freezes the resources that no other lost ticket stops or demotes.
+    pub(super) fn apply_freezes(&mut self) {
+        let TicketLosses { frozen, forced } = std::mem::take(&mut self.losses);
+        for (rsc, constraint) in frozen.iter().filter(|(rsc, _)| !forced.contains(rsc)) {
+            self.cluster.set_cause(|cluster| ticket_cause(cluster, constraint));
+            self.freeze(*rsc);
+        }
+    }
+
+    fn freeze(&mut self, rsc: RscIdx) {
+        self.cluster.record_freeze(rsc);
+        self.cluster[rsc].flags.remove(RscFlags::MANAGED);
+        self.cluster[rsc].flags.insert(RscFlags::BLOCKED);
     }
 
     /// The assignment of a replica replaces its primitive's scores, so that ban is kept separately.

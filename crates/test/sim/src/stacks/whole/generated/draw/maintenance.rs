@@ -72,7 +72,15 @@ impl Generator {
             // A script may end the maintenance as soon as the node has joined.
             let is_hasty = !stops_all && self.percent(30);
             let trigger = if is_hasty { Trigger::DuringAction(0) } else { Trigger::Settled };
-            steps.push(Step(trigger, Action::Edit(maintenance(None))));
+            let end = Action::Edit(maintenance(None));
+            // [SCHED-132] With fencing, it may even do so before Pacemaker runs there again.
+            let is_member = matches!(steps[steps.len() - 2].1, Action::Run(_, Software::Corosync));
+            let has_fencing = !self.config.properties.contains_key("stonith-enabled");
+            if is_hasty && is_member && has_fencing && self.focus.is_multiple_of(2) {
+                steps.insert(steps.len() - 1, Step(Trigger::Settled, end));
+            } else {
+                steps.push(Step(trigger, end));
+            }
         }
         steps
     }
