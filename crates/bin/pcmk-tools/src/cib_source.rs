@@ -8,6 +8,7 @@
 
 mod cluster_file;
 mod file;
+mod node_states;
 pub(crate) mod remote;
 mod shadow;
 mod tickets;
@@ -16,22 +17,36 @@ use std::ffi::OsString;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use ha_xml::Document;
+use ha_xml::{Document, EditError};
 use pcmk_client::cib::{Channel, Client};
 use pcmk_proto::cib::{Call, CallOptions, Operation, Reply};
 use pcmk_types::FeatureSet;
 use pcmk_types::codes::{LegacyCode, ReturnCode};
 
 use crate::errno::ENOMSG;
+use crate::output::Output;
 use crate::print::{NO_CLUSTER, hint, print_error};
 use file::FileCib;
 pub(crate) use file::save;
 pub(crate) use shadow::{SHADOW_VARIABLE, path as shadow_path};
-pub(crate) use tickets::keep_tickets;
 
 /// How long to wait for the CIB's feature set. It only selects the release that a tool imitates,
 /// which does not justify a long wait for a slow CIB manager.
 const FEATURE_SET_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Prepares the replacement of a whole live CIB: it keeps the parts of the status that only the
+/// cluster knows, and that no node would write again.
+pub(crate) fn keep_status(
+    tool: &str,
+    cib: &mut CibSource,
+    replacement: &mut Document,
+    output: &mut Output,
+) -> Result<(), EditError> {
+    // If the query fails, so does the replacement.
+    let Some(Ok(live)) = cib.is_live().then(|| query_xpath(cib, "/cib")) else { return Ok(()) };
+    node_states::keep_states(replacement, live.root())?;
+    tickets::keep_tickets(tool, replacement, live.root(), output)
+}
 
 /// Reads one of the `CIB_*` variables. As in Pacemaker 2.1.9, an empty one counts as unset.
 pub(crate) fn variable(name: &str) -> Option<OsString> {

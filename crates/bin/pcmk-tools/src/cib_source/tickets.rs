@@ -4,23 +4,19 @@
 use ha_xml::{Document, EditError, NodeRef};
 use pcmk_types::boolean::is_true;
 
-use super::{CibSource, query_xpath};
 use crate::output::Output;
 
-/// Prepares the replacement of a whole CIB, and warns of each state in it that is ignored.
-pub(crate) fn keep_tickets(
+/// Gives `replacement` the tickets of the `live` CIB, and warns of each state in it that is ignored.
+pub(super) fn keep_tickets(
     tool: &str,
-    cib: &mut CibSource,
     replacement: &mut Document,
+    live: NodeRef<'_>,
     output: &mut Output,
 ) -> Result<(), EditError> {
-    if !cib.is_live() {
-        return Ok(());
-    }
-    // The query fails if the cluster has no tickets.
-    let live = query_xpath(cib, "/cib/status/tickets").or_else(|_| Document::new("tickets"))?;
-    let ended = drop_ended_grants(replacement, live.root())?;
-    for id in ended.into_iter().chain(keep_states(replacement, live.root())?) {
+    let none = Document::new("tickets")?;
+    let live = live.child("status").and_then(|it| it.child("tickets")).unwrap_or(none.root());
+    let ended = drop_ended_grants(replacement, live)?;
+    for id in ended.into_iter().chain(keep_states(replacement, live)?) {
         output.error(&format!(
             "{tool}: warning: Ignoring the state of ticket {id} in the input, which differs from \
              the cluster's. Use crm_ticket to change it"

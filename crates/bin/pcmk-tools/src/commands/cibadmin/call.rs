@@ -9,7 +9,7 @@ use schema::{UpgradeError, UpgradeReport};
 use super::access;
 use super::error::CibadminError;
 use super::options::Modifiers;
-use crate::cib_source::{CibSource, keep_tickets};
+use crate::cib_source::{CibSource, keep_status};
 use crate::errno::{EINVAL, ENXIO};
 use crate::output::Output;
 use crate::schemas::{self, Validation};
@@ -36,7 +36,7 @@ pub(super) fn execute(
         let is_whole =
             input.root().is("cib") && modifiers.section.as_deref().is_none_or(|it| it == "all");
         if is_whole {
-            keep_tickets("cibadmin", &mut cib, input, output)?;
+            keep_status("cibadmin", &mut cib, input, output)?;
         }
     }
     let call = Call {

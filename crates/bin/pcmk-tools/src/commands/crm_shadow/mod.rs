@@ -16,7 +16,7 @@ use ha_xml::{Document, Element, Form};
 use pcmk_proto::cib::{Call, Operation};
 use pcmk_types::codes::{ExitCode, LegacyCode};
 
-use crate::cib_source::{CibLocation, CibSource, SHADOW_VARIABLE, keep_tickets, shadow_path};
+use crate::cib_source::{CibLocation, CibSource, SHADOW_VARIABLE, keep_status, shadow_path};
 use crate::output::{Format, Output};
 use crate::{errno, input, schemas, tool};
 use error::{NameMismatch, ShadowError};
@@ -188,7 +188,7 @@ impl Shadow<'_> {
         let mut cib = open_cluster_cib()?;
         let mut call = Call::new(Operation::Replace).with(self.args.call_options);
         if self.args.all {
-            keep_tickets(TOOL, &mut cib, &mut shadow, self.output)
+            keep_status(TOOL, &mut cib, &mut shadow, self.output)
                 .map_err(|_| failed(errno::EINVAL.legacy()))?;
             call.data = Some(shadow.root());
         } else {
