@@ -16,6 +16,18 @@ use crate::engine::{Engine, EngineOutput, Timer, duration_s, epoch_s, targeting,
 /// A merged operation waits for this many timeouts of the operation that it was merged with.
 const MERGE_TIMEOUT_FACTOR: i64 = 3;
 
+impl Operation {
+    /// Whether the action of `other` does what this operation is meant to do. [FENCE-38] A controller
+    /// only needs the target fenced, and its reboot would undo an administrator's `off`.
+    fn is_served_by(&self, other: &Self) -> bool {
+        let client = self.requester.client_name.as_deref().unwrap_or_default();
+        other.action == self.action
+            || client.starts_with("pacemaker-controld")
+                && self.action == "reboot"
+                && other.action == "off"
+    }
+}
+
 impl Engine {
     /// Adds an operation to the history and returns its ID.
     ///
@@ -84,7 +96,7 @@ impl Engine {
                 && other.state.is_active()
                 && same_target
                 && !other.has_target_returned
-                && other.action == operation.action
+                && operation.is_served_by(other)
                 && other.requester.client_name != operation.requester.client_name
                 && !other.target_name().eq_ignore_ascii_case(&other.originator)
                 && self.nodes.is_peer(&other.originator)
@@ -106,9 +118,10 @@ impl Engine {
             original.requester.label().to_owned(),
             original.short_id().to_owned(),
         );
-        let originator = original.originator.clone();
+        let (originator, action) = (original.originator.clone(), original.action.clone());
         let Some(operation) = self.operations.get_mut(id) else { return false };
         (operation.state, operation.total_timeout_s) = (State::Duplicate, total_s);
+        operation.action = action;
         let text = format!(
             "Merging fencing action '{}'{} originating from client {} with identical request from \
              {original_client}@{originator} | original={} duplicate={original_id} total_timeout={total_s}s",

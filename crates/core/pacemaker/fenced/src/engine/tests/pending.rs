@@ -296,3 +296,22 @@ fn no_delegate_is_asked_when_the_operation_is_about_to_time_out() {
     };
     assert_eq!([500, 5000].map(Duration::from_millis).map(is_asked), [false, true]);
 }
+
+/// [FENCE-38]
+#[test]
+fn a_controller_does_not_reboot_a_node_that_is_being_switched_off() {
+    let action_of = |name: &str| {
+        let (mut bench, _) = hanging_fencing("n4", "n2");
+        let text = "<stonith_command st_op='st_fence' st_callid='1'><st_calldata>\
+                    <fence st_target='n3' st_device_action='reboot'/></st_calldata></stonith_command>";
+        let client = Client { id: "second".into(), name: name.into(), privileged: true };
+        let request = Message::parse(text.as_bytes()).expect("XML");
+        bench.engine.handle_client_message(bench.now, &client, &request);
+        let merged = bench.engine.operations.values().find(|it| it.state.name() == "duplicate");
+        merged.map(|it| it.action.to_string())
+    };
+    assert_eq!(
+        ["pacemaker-controld.7", "stonith_admin.8"].map(action_of),
+        [Some("off".into()), None]
+    );
+}
