@@ -57,6 +57,9 @@ impl Cluster {
         if op.status == ExecStatus::Pending && !self.histories[entry].is_pending() {
             return;
         }
+        if self.is_outdated_success(&op) {
+            return;
+        }
         let expired = self.check_expiry(&op);
         let recorded_rc = op.rc;
         self.remap_result(&mut op, on_fail, expired);
@@ -109,6 +112,23 @@ impl Cluster {
                 }
             }
         }
+    }
+
+    /// [SCHED-135] Whether a monitor has succeeded before another found the unmanaged service stopped.
+    /// Monitors are sorted by their call IDs, which show only when they were started.
+    fn is_outdated_success(&self, op: &RecordedOp) -> bool {
+        let applies = self.verdict.is_planned_or_observed() && !self[op.rsc].is(RscFlags::MANAGED);
+        if !applies || op.interval_ms == 0 || op.rc != op.expected {
+            return false;
+        }
+        let (name, success) = (self.name_in_history(op.rsc), &self.histories[op.entry]);
+        let failure = self.histories.find(&self[op.node].name, &name, |it| it.is_last_failure);
+        failure.map(|it| &self.histories[it]).is_some_and(|failure| {
+            failure.interval_ms > 0
+                && failure.rc == Some(ocf::NOT_RUNNING)
+                && failure.last_change > success.last_change
+                && !failure.is_recovered()
+        })
     }
 
     /// Validates an entry. Returns `None` if it is invalid or does not affect the resource's state.

@@ -7,13 +7,18 @@ use crate::roles::does;
 
 /// `db` has started, and its monitor with an interval of 10 s has found it stopped.
 fn failed(meta: &[(&str, &str)], monitor: &str, mark: &str) -> TestCluster {
+    failed_after(meta, monitor, mark, "")
+}
+
+/// As [`failed`], with more history entries.
+fn failed_after(meta: &[(&str, &str)], monitor: &str, mark: &str, entries: &str) -> TestCluster {
     let failure = "<lrm_rsc_op id='db_last_failure_0' operation='monitor' interval='10000'
         operation_key='db_monitor_10000' call-id='9' rc-code='7' op-status='0' last-rc-change='50'
         transition-key='2:1:0:0f0f0f0f-0000-0000-0000-000000000000'/></lrm_resource>";
     let history = entry("db", "start", 0).replace("class", &format!("recovered='{mark}' class"));
     without_probes(1)
         .primitive("db", meta, &format!("<operations>{monitor}</operations>"))
-        .history(0, history.replace("</lrm_resource>", failure))
+        .history(0, history.replace("</lrm_resource>", &format!("{entries}{failure}")))
 }
 
 fn monitor(interval: &str, on_fail: &str) -> String {
@@ -103,5 +108,20 @@ fn deleting_a_resource_whose_stop_has_blocked_it_fences_no_node() {
         let small = small.status(PLANNED);
         assert_eq!(does(&small, "stonith-one"), fences, "{operation} {policy}");
         assert_eq!(!fences && does(&small, "db_stop"), stops, "{operation} {policy}");
+    }
+}
+
+/// [SCHED-135]
+#[test]
+fn an_earlier_success_of_a_second_monitor_does_not_hide_that_an_unmanaged_service_has_died() {
+    for (time, is_running) in [(40, false), (60, true)] {
+        let success = format!(
+            "<lrm_rsc_op id='db_monitor_20000' operation='monitor' interval='20000' call-id='10' \
+             operation_key='db_monitor_20000' rc-code='0' op-status='0' last-rc-change='{time}' \
+             transition-key='3:1:0:0f0f0f0f-0000-0000-0000-000000000000'/>"
+        );
+        let small = failed_after(&[("is-managed", "false")], "", "", &success);
+        let plan = small.status(PLANNED).plan();
+        assert_eq!(!plan[plan.find("db").unwrap()].running_on.is_empty(), is_running, "{time}");
     }
 }
