@@ -6,6 +6,7 @@ use ha_xml::NodeRef;
 use super::Results;
 use crate::dc::cib_diff::{Change, ChangeKind};
 use crate::dc::transition::Abort;
+use crate::fsm::State;
 
 impl Results<'_> {
     pub(crate) fn on_patch(&mut self, changes: &[Change<'_>]) {
@@ -38,8 +39,11 @@ impl Results<'_> {
             }
             ChangeKind::EntryDeleted(key) => {
                 self.transition.delayed_monitors.remove(node_id, key);
-                if !self.confirm_cancellation(key, node_id)
-                    && !node_id.is_some_and(|id| self.transition.cancels_implicitly(key, id))
+                // [CTRL-89] A direct message may have confirmed the cancellation and ended its
+                // transition. The next calculation may then have read the entry.
+                if matches!(self.fsm.state(), State::Scheduling(_))
+                    || !self.confirm_cancellation(key, node_id)
+                        && !node_id.is_some_and(|id| self.transition.cancels_implicitly(key, id))
                 {
                     self.abort(Abort::restart("Resource operation removal").by(key));
                 }

@@ -10,6 +10,7 @@ fn the_guarantees_hold_after_failures() {
         (3007, "[LRM-21] two degraded monitors are cancelled for maintenance"),
         (3141, "[LRM-21] two monitors of an unmanaged instance fail"),
         (4450, "[LRM-10] a service fails while its earlier failure is being cleared"),
+        (12263, "[CTRL-89] a maintenance ends while its cancellations are pending"),
     ] {
         let case = draw::failures_case(seed, draw::node_count(seed));
         assert_eq!(verdict(&case, &case.config), None, "{situation}");
