@@ -25,15 +25,19 @@ const CIB: &str = "<cib validate-with='pacemaker-3.7' crm_feature_set='3.16.1' h
 
 /// Runs the command lines on one copy of the CIB. Returns the stdout and stderr of the last.
 fn run(lines: &[&str]) -> (String, String) {
+    run_on(CIB, lines, true)
+}
+
+fn run_on(cib: &str, lines: &[&str], succeeds: bool) -> (String, String) {
     let directory = ScratchDir::new().expect("a directory");
     let file = directory.path().join("cib.xml");
-    std::fs::write(&file, CIB).expect("a file");
+    std::fs::write(&file, cib).expect("a file");
     let outputs = lines.iter().map(|line| {
         let (tool, args) = line.split_once(' ').expect("arguments");
         let mut command = Command::new(crate::OURS);
         let output = command.arg0(tool).args(args.split(' ')).env("CIB_file", &file).output();
         let output = output.expect("it runs");
-        assert!(output.status.success(), "{line}: {output:?}");
+        assert_eq!(output.status.success(), succeeds, "{line}: {output:?}");
         [output.stdout, output.stderr].map(|it| String::from_utf8(it).expect("text")).into()
     });
     Vec::from_iter(outputs).pop().expect("a command")
@@ -76,4 +80,17 @@ fn a_role_that_a_member_overrides_draws_a_warning() {
 fn why_warns_of_a_blocked_member() {
     assert!(run(&["crm_resource --why -r c"]).1.contains("c is blocked"));
     assert_eq!(run(&["crm_resource --why -r d"]).1, "");
+}
+
+#[test]
+fn a_refresh_keeps_the_record_of_a_member_that_was_left_running() {
+    let state = "in_ccm='true' crmd='online' join='member' expected='member'";
+    let cib = CIB.replace(state, "in_ccm='false' crmd='offline' join='down' expected='down'");
+    let maintenance = "<instance_attributes id='n'><nvpair id='v' name='maintenance' value='true'/>\
+                       </instance_attributes></node></nodes>";
+    let cib = cib.replace("uname='n1'/></nodes>", &format!("uname='n1'>{maintenance}"));
+    let (_, stderr) = run_on(&cib, &["crm_resource --refresh -N n1 -r c"], false);
+    assert!(stderr.contains("b because it may be running on n1"), "{stderr}");
+    let others = ["crm_resource --refresh -N n1 -r c --force", "crm_resource --refresh -N n1 -r d"];
+    run_on(&cib, &others, true);
 }

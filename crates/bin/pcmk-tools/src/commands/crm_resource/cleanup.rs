@@ -193,6 +193,14 @@ impl<'a> Cleaner<'a> {
             ));
             return Err(EOPNOTSUPP);
         }
+        if !self.args.force && is_left_on(cluster, rsc, node) {
+            let id = &cluster[rsc].def.id;
+            self.output.error(&format!(
+                "Unable to clean up {id} because it may be running on {host}, which cannot be \
+                 probed. Start Pacemaker there, or use --force if {id} has stopped."
+            ));
+            return Err(ENOTCONN);
+        }
         if self.controller.is_none() {
             let text = format!("Dry run: skipping clean-up of {id} on {host} due to CIB_file");
             self.output.error(&text);
@@ -296,6 +304,17 @@ impl<'a> Cleaner<'a> {
     }
 }
 
+/// Whether a resource, or another of its instances, is recorded as active on an offline node. No
+/// probe would follow the deletion of that record, so the resource would start elsewhere.
+fn is_left_on(cluster: &Cluster, rsc: RscIdx, node: NodeIdx) -> bool {
+    let mut states = cib_status::nodes(cluster.document.root());
+    let state = states.find(|it| *it.id() == *cluster[node].id).filter(|_| !cluster[node].online);
+    // Without fencing, the history of a lost node is ignored anyway.
+    let state = state.filter(|it| cluster.options.fencing_enabled || !planner::is_lost(*it));
+    let mut histories = state.into_iter().flat_map(cib_status::NodeState::histories);
+    histories.any(|it| clone_strip(it.id()) == &*cluster[rsc].def.id && planner::may_be_active(it))
+}
+
 /// Whether a failure matches `--operation` and `--interval`, whose default is 0.
 fn is_selected_operation(args: &Args, entry: &HistoryEntry) -> bool {
     let interval_ms = pcmk_types::interval::interval_ms_or_zero(args.interval.as_deref());
@@ -386,6 +405,13 @@ pub(super) fn refresh(
         let text = format!("Dry run: skipping clean-up of {location} due to CIB_file");
         cleaner.output.info(&text);
         return Ok(());
+    }
+    if let Some(node) = session.node.map(|it| &cluster[it])
+        && !node.is_remote()
+        && !node.online
+    {
+        cleaner.output.error(&format!("Node {} is not online", node.name));
+        return Err(ENOTCONN.into());
     }
     let cleared = cleaner.clear_fail_counts(session.node, None, Scope::AllHistory);
     let router = router.map(|router| &*cluster[router].name);
