@@ -64,4 +64,33 @@ mod tests {
         let expected = [("g1", "vm"), ("my-web-2", "my-web-podman-2")];
         assert_eq!(containers(cib.root()), expected.map(|(a, b)| (a.into(), b.into())).into());
     }
+
+    /// [STATUS-14]
+    #[test]
+    fn the_resource_of_a_disconnected_guest_is_shown_while_its_machine_runs() {
+        let history = |id, task| {
+            format!(
+                "<lrm><lrm_resources><lrm_resource id='{id}' class='lsb' type='{id}'><lrm_rsc_op \
+                 id='{id}_last_0' operation='{task}' interval='0' call-id='2' rc-code='0' \
+                 op-status='0' transition-key='1:1:0:x'/></lrm_resource></lrm_resources></lrm>"
+            )
+        };
+        for (task, is_active) in [("start", true), ("stop", false)] {
+            let cib = format!(
+                "<cib><configuration><nodes><node id='1' uname='n1'/></nodes><resources><primitive \
+                 id='f' class='stonith' type='f'/><primitive id='db' class='lsb' type='db'/>\
+                 <primitive id='vm' class='lsb' type='vm'><meta_attributes id='m'><nvpair id='r' \
+                 name='remote-node' value='g'/></meta_attributes></primitive></resources>\
+                 </configuration><status><node_state id='1' uname='n1' in_ccm='5' crmd='5' \
+                 join='member' expected='member'>{}</node_state><node_state id='g' uname='g' \
+                 remote_node='true' in_ccm='0'>{}</node_state></status></cib>",
+                history("vm", task),
+                history("db", "start")
+            );
+            let view = sched_model::UnpackOptions::default();
+            let cib = crate::observed(&ha_xml::Document::parse(cib.as_bytes()).expect("XML"), view);
+            let shown = sched_model::Cluster::unpack_with_options(&cib, view).expect("a valid CIB");
+            assert_eq!(shown.is_active(shown.find("db").expect("db"), false), is_active, "{task}");
+        }
+    }
 }

@@ -232,8 +232,10 @@ impl Cluster {
         let resource = &self[rsc];
         match resource.kind() {
             ResourceKind::Primitive => resource.running_on.iter().any(|node| {
+                // [STATUS-14] A disconnected guest is not unclean, but runs until its container stops.
+                let is_in_guest = self.verdict.is_observed && self.is_running_guest(*node);
                 let node = &self[*node];
-                node.unclean || node.online || !resource.is(RscFlags::MANAGED)
+                node.unclean || node.online || is_in_guest || !resource.is(RscFlags::MANAGED)
             }),
             ResourceKind::Group | ResourceKind::Clone => {
                 self.children_active(&resource.children, all)

@@ -189,7 +189,7 @@ impl Cluster {
 
     /// [SCHED-119] Whether a node is a guest whose container is active. Stopping that container fences
     /// the guest without a device.
-    fn is_running_guest(&self, node: NodeIdx) -> bool {
+    pub(crate) fn is_running_guest(&self, node: NodeIdx) -> bool {
         self.verdict.is_planned_or_observed()
             && self.current_guest_container(node).is_some_and(|it| !self[it].running_on.is_empty())
     }
