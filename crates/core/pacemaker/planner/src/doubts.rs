@@ -12,7 +12,7 @@ use crate::late_arrivals::{PendingMigration, pending_migrations};
 use crate::notable::Notable;
 use crate::reach::{Constraints, Permitted};
 use crate::remotes::Remotes;
-use crate::{guests, members, readdressed, unreachable};
+use crate::{guests, members, readdressed, unreachable, unseen_guests};
 
 /// What the history leaves open about members without a controller and remote nodes without a host.
 #[derive(Debug, Default)]
@@ -58,6 +58,7 @@ impl Doubts {
         let absences = absences::find(cib.root(), &remotes, &constraints);
         verdict.holds.extend(absences.iter().filter_map(Absence::hold));
         verdict.holds.extend(readdressed::holds(cib, unpack_options, &constraints));
+        verdict.holds.extend(unseen_guests::holds(cib.root(), notable, &constraints));
         let migrating = pending_migrations(cib.root(), notable);
         Self {
             verdict,
@@ -124,6 +125,11 @@ impl Doubts {
     /// Whether a remote node may be running resources, but no working controller is its host.
     pub fn has_no_host(&self, node: &str) -> bool {
         self.remotes.has_no_host(node)
+    }
+
+    /// [REM-27] Whether a remote node was neither connected nor fenced since the cluster started.
+    pub fn is_unseen(&self, node: &str) -> bool {
+        self.verdict.unseen.contains(node)
     }
 
     /// Whether the lost host of a remote node may have started or promoted this resource there.

@@ -35,6 +35,7 @@ mod unprobed;
 mod unprobed_targets;
 mod unreachable;
 mod unseen;
+mod unseen_guests;
 mod version;
 
 use std::sync::Arc;

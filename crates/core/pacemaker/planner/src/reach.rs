@@ -32,6 +32,12 @@ impl<'a> Constraints<'a> {
         all.filter(|(_, reach)| *reach == Reach::Nothing).map(|(id, _)| id).collect()
     }
 
+    /// The primitives that may run on a node.
+    pub(crate) fn allowed_on(&self, node: &str) -> BTreeSet<String> {
+        let all = self.reach_on(node).into_iter();
+        all.filter(|(_, reach)| *reach == Reach::Start).map(|(id, _)| id).collect()
+    }
+
     /// Whether the configuration keeps the cluster from acting on a primitive on a node.
     pub(crate) fn is_unmanaged_on(&self, rsc: &str, node: &str) -> bool {
         self.plan().is_some_and(|plan| {

@@ -13,8 +13,9 @@ use crate::status::is_unprobed;
 /// connection.
 pub(crate) fn present_as_unseen(input: &mut Document, doubts: &Doubts) {
     let hostless = nodes(input.root()).filter(|node| {
+        // [REM-27] The stop after a failed attempt writes a state, which shows nothing about the node.
         node.is_remote()
-            && node.is_member()
+            && (node.is_member() || doubts.is_unseen(node.id()))
             && !node.is_in_maintenance()
             && doubts.has_no_host(node.id())
     });

@@ -115,4 +115,25 @@ mod tests {
         };
         assert_eq!([fencings(&connection), fencings("")], [1, 0]);
     }
+
+    /// [REM-27]
+    #[test]
+    fn a_node_is_fenced_again_after_the_last_attempt_and_a_failed_fencing() {
+        let far = "id='far' class='ocf' provider='pacemaker' type='remote'";
+        let disabled = format!(
+            "<primitive {far}><meta_attributes id='m'><nvpair id='r' name='target-role' \
+             value='Stopped'/></meta_attributes></primitive>"
+        );
+        for (seen, fencings) in [("", 1), ("node_fenced='50'", 0)] {
+            let state =
+                format!("<node_state id='far' uname='far' remote_node='true' in_ccm='0' {seen}/>");
+            let text = cib(&disabled, "").to_text(ha_xml::Form::UNFORMATTED);
+            let text = text.replace("</status>", &format!("{state}</status>"));
+            let options = UnpackOptions { now: 100, ..UnpackOptions::default() };
+            let input = crate::predicted(&Document::parse(text.as_bytes()).unwrap(), options);
+            let cluster = Cluster::unpack_with_options(&input, options).unwrap();
+            let plan = scheduler::Plan::make(cluster, Default::default());
+            assert_eq!(plan.node_changes().len(), fencings, "{seen}");
+        }
+    }
 }

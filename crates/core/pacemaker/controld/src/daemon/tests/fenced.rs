@@ -418,3 +418,18 @@ fn a_merged_result_for_a_remote_nodes_earlier_boot_starts_nothing() {
         assert_eq!(kit.count("peer", &START), starts, "{age_ms}");
     }
 }
+
+/// [CTRL-22]
+#[test]
+fn the_removal_of_a_node_whose_fencing_has_failed_starts_a_transition() {
+    let mut kit = Kit::idle_dc();
+    kit.plan(&plan(50, &fence("")));
+    let diff = "<notify t='cib_notify' subt='cib_diff_notify' cib_rc='0'><cib_update_result><diff \
+                format='2'><change operation='delete' path=\"/cib/status/node_state[@id='3']\"/>\
+                </diff></cib_update_result></notify>";
+    kit.scheduler_hangs = true;
+    kit.event("stonith-ng", &fenced(last_call(&kit), 1).replace("op-status=\"0", "op-status=\"10"));
+    assert_eq!(kit.state(), State::Idle, "the DC gives up without a device");
+    kit.event("cib_shm", diff);
+    assert!(matches!(kit.state(), State::Scheduling(_)));
+}

@@ -50,7 +50,10 @@ impl Results<'_> {
             }
             ChangeKind::HistoryDeleted if self.is_planned_deletion(change) => {}
             ChangeKind::HistoryDeleted => self.abort_unless_down(change, "Resource state removal"),
-            ChangeKind::NodeStateDeleted => self.abort_unless_down(change, "Node state removal"),
+            // A fencing or shutdown deletes only the contents of a state.
+            ChangeKind::NodeStateDeleted => {
+                self.abort(Abort::restart("Node state removal").by(path))
+            }
             ChangeKind::Element(element) => self.on_element(element, path, node_id),
         }
     }

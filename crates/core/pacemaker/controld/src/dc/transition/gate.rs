@@ -106,7 +106,8 @@ impl<'a> Gate<'a> {
             index.connection_probes.iter().any(|at| is_pending_or_ready(execution, *at));
         let ends_early = mutant::active("REM-9/weaken") && attempts.has_earlier();
         let awaited = reconnects.outstanding(execution);
-        let awaited = awaited.filter(|node| !(limits.has_fencing_failed)(node) && !ends_early);
+        let is_given_up = |node| (limits.has_fencing_failed)(node) && !doubts.is_unseen(node);
+        let awaited = awaited.filter(|node| !is_given_up(node) && !ends_early);
         let recoveries = reconnects.recoveries().filter_map(|id| execution.find(id));
         let connecting = recoveries
             .filter(|at| is_pending_or_ready(execution, *at))

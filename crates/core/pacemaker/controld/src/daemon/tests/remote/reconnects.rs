@@ -1,6 +1,7 @@
 //! [REM-9] What waits for a remote node that has lost its host.
 
 use super::super::kit::{Kit, action, fence, of_clone, plan, start};
+use super::super::rules::{fenced, last_call};
 
 const CONNECT: u32 = 1;
 
@@ -156,6 +157,22 @@ fn a_start_still_waits_after_a_failed_reconnect_unless_the_node_was_fenced() {
         kit.states = kit.states.replace("far_last_0", "far_last_failure_0");
         kit.plan(&plan(50, &(connect("") + &start(2, 3, ""))));
         assert_eq!(kit.is_action_pending(2), !waits);
+    }
+}
+
+/// [REM-27]
+#[test]
+fn a_failed_fencing_ends_the_wait_only_for_a_node_that_the_cluster_has_seen() {
+    for (seen, waits) in [("", true), ("node_fenced='0'", false)] {
+        let mut kit = dc_with(&[], &[]);
+        kit.states =
+            kit.states.replace("remote_node='true'", &format!("remote_node='true' {seen}"));
+        kit.configuration = "<resources><primitive id='far' class='ocf' provider='pacemaker' type='remote'/></resources>";
+        kit.core.planner = planner::Planner::default();
+        kit.plan(&plan(50, &fence("").replace("n3", "far")));
+        kit.event("stonith-ng", &fenced(last_call(&kit), 1));
+        kit.plan(&plan(51, &(connect("") + &start(2, 3, ""))));
+        assert_eq!(kit.is_action_pending(2), !waits, "{seen}");
     }
 }
 

@@ -41,7 +41,11 @@ fn wrong_state(
     };
     let mut instances = partition.truth.instances_of(member.id());
     let works = instances.any(|(at, it)| at == node && it.serves(Role::Started));
+    let was_found_stopped = partition.status.has_monitor_found_stopped(recorded_on, member.id());
     match partition.status.role(recorded_on, member.id()) {
+        // The simulator orders the results of two monitors by their call IDs, and so can miss that the
+        // service has ended.
+        Some(_) if role == Role::Stopped && !works && was_found_stopped => None,
         Some(recorded) => {
             (recorded != role).then(|| format!("{role:?}, but its history shows {recorded:?}"))
         }
