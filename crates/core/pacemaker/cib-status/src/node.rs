@@ -33,6 +33,8 @@ pub fn histories(cib: NodeRef<'_>) -> impl Iterator<Item = History<'_>> {
 impl<'a> NodeState<'a> {
     /// Systole's attribute for [`Self::has_shut_down`].
     pub const SHUT_DOWN: &'static str = "node_shut_down";
+    /// The attribute for [`Self::was_added`].
+    pub const ADDED: &'static str = "node_added";
     /// [REM-36] Systole's attribute with the [`remote_address`] of a remote node's last connection.
     pub const ADDRESS: &'static str = "node_address";
 
@@ -82,6 +84,11 @@ impl<'a> NodeState<'a> {
     /// happened since the cluster started.
     pub fn is_fenced(self) -> Option<bool> {
         self.0.attr("node_fenced").map(|time| time != "0")
+    }
+
+    /// [REM-27] Whether a DC has seen a remote node being added, so that it ran nothing before.
+    pub fn was_added(self) -> bool {
+        self.0.attr(Self::ADDED).is_some_and(is_true)
     }
 
     /// Whether a remote node has asked for the stop of its connection, and has not answered since.

@@ -12,6 +12,7 @@ use crate::late_arrivals::{PendingMigration, pending_migrations};
 use crate::notable::Notable;
 use crate::reach::{Constraints, Permitted};
 use crate::remotes::Remotes;
+use crate::status::is_dc_shutting_down;
 use crate::{guests, members, readdressed, unreachable, unseen_guests};
 
 /// What the history leaves open about members without a controller and remote nodes without a host.
@@ -55,6 +56,9 @@ impl Doubts {
             Remotes::read(cib.root(), unseen, &unreachable.assumed_empty, &mut banned_from);
         permitted.retain(|node| remotes.has_no_host(node));
         verdict.holds.extend(remotes.holds(members::unprobed(cib.root())));
+        if is_dc_shutting_down(cib.root()) {
+            verdict.holds.extend(remotes.holds_for_next_dc(&verdict.unseen));
+        }
         let absences = absences::find(cib.root(), &remotes, &constraints);
         verdict.holds.extend(absences.iter().filter_map(Absence::hold));
         verdict.holds.extend(readdressed::holds(cib, unpack_options, &constraints));

@@ -103,6 +103,8 @@ pub struct Input {
     pub guard: Guard,
     /// Whether a probe has yet to verify a claim.
     pub has_claims: bool,
+    /// The remote nodes whose states must get the attribute `NodeState::ADDED`.
+    pub added_remotes: Vec<String>,
 }
 
 /// The planner of one DC. It remembers what the earlier inputs of that DC have shown.
@@ -136,7 +138,8 @@ impl Planner {
             .notable
             .histories(input.root())
             .any(|history| history.last().is_some_and(|entry| entry.claim().is_some()));
-        Input { cib: input, doubts, guard, has_claims }
+        let added_remotes = self.unseen.unrecorded(input.root());
+        Input { cib: input, doubts, guard, has_claims, added_remotes }
     }
 
     fn correct_histories(
@@ -149,7 +152,7 @@ impl Planner {
         let lacks_quorum = !is_true(cib.root().attr("have-quorum"));
         let is_frozen = options.no_quorum == NoQuorumPolicy::Freeze && lacks_quorum;
         let mut unseen = self.unseen.update(cib.root());
-        unseen.retain(|_| options.fencing_enabled && options.startup_fencing);
+        unseen.retain(|_| fences_unseen(options));
         self.notable.update(&cib);
         let has_migrations = self
             .notable
@@ -251,6 +254,12 @@ pub fn observed(cib: &Document, unpack_options: UnpackOptions) -> Document {
         expiry::keep_open_entries(&mut status, &Notable::of(cib), unpack_options.now);
         corrections::drop_ended_connections(&mut status);
         unlisted::restore_entries(&mut status);
+        let unseen = unseen::UnseenRemotes::default().update(cib.root());
+        if !unseen.is_empty() && fences_unseen(&options_of(cib, unpack_options)) {
+            unprobed::drop_states(&mut status, |node| {
+                !node.is_member() && unseen.contains(node.id())
+            });
+        }
         Verdict::mark_observed(&mut status);
     }
     status
@@ -259,6 +268,10 @@ pub fn observed(cib: &Document, unpack_options: UnpackOptions) -> Document {
 /// [REM-34] Whether the state of a node may be removed from the CIB.
 pub fn removal(cib: &Document, node: &str, unpack_options: UnpackOptions) -> Removal {
     stranded::removal(cib.root(), node, options_of(cib, unpack_options).fencing_enabled)
+}
+
+fn fences_unseen(options: &ClusterOptions) -> bool {
+    options.fencing_enabled && options.startup_fencing
 }
 
 fn is_saved_input(cib: &Document) -> bool {

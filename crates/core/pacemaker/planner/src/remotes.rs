@@ -98,6 +98,26 @@ impl Remotes {
         holds
     }
 
+    /// [REM-27] Leaves the `unseen` nodes to the next DC. The shutdown of this one would wait for
+    /// their fencing, which may never succeed.
+    pub(crate) fn holds_for_next_dc(&self, unseen: &BTreeSet<String>) -> Vec<Hold> {
+        let mut holds = Vec::new();
+        for (node, hostless) in self.hostless.iter().filter(|(node, _)| unseen.contains(*node)) {
+            let remedy = "Wait until another node is the DC.";
+            holds.push(Hold::for_fencing(node, "the DC is shutting down", remedy));
+            holds.extend([Held::Start, Held::Promotion].map(|held| Hold {
+                held,
+                resources: hostless.suspects.clone(),
+                node: node.clone(),
+                reason: format!(
+                    "it may be running on the remote node {node}, which was never probed"
+                ),
+                remedy: remedy.to_owned(),
+            }));
+        }
+        holds
+    }
+
     pub(crate) fn placeholders(&self) -> &BTreeMap<String, BTreeSet<String>> {
         &self.placeholders
     }

@@ -12,14 +12,17 @@ use crate::status::is_unprobed;
 /// resources empty, but it fences a node that it has never seen, unless it can start the
 /// connection.
 pub(crate) fn present_as_unseen(input: &mut Document, doubts: &Doubts) {
-    let hostless = nodes(input.root()).filter(|node| {
-        // [REM-27] The stop after a failed attempt writes a state, which shows nothing about the node.
-        node.is_remote()
-            && (node.is_member() || doubts.is_unseen(node.id()))
-            && !node.is_in_maintenance()
-            && doubts.has_no_host(node.id())
+    // [REM-27] The stop after a failed attempt writes a state, which shows nothing about the node.
+    drop_states(input, |node| {
+        (node.is_member() || doubts.is_unseen(node.id())) && doubts.has_no_host(node.id())
     });
-    let unknown = hostless.filter(|node| is_incomplete(*node) && is_all_stopped(*node));
+}
+
+/// Removes the states of the selected remote nodes that lack probes and show nothing active.
+pub(crate) fn drop_states(input: &mut Document, is_selected: impl Fn(NodeState<'_>) -> bool) {
+    let remotes = nodes(input.root()).filter(|node| node.is_remote() && !node.is_in_maintenance());
+    let unknown =
+        remotes.filter(|node| is_selected(*node) && is_incomplete(*node) && is_all_stopped(*node));
     for state in unknown.map(|node| node.0.id()).collect::<Vec<_>>() {
         if !mutant::active("REM-16/remove") {
             // Only the root element cannot be removed.

@@ -27,6 +27,7 @@ impl UnseenRemotes {
         if let Some(earlier) = &self.configured {
             self.added.extend(configured.difference(earlier).cloned());
         }
+        self.added.extend(nodes(cib).filter(|it| it.was_added()).map(|it| it.id().to_owned()));
         let seen: BTreeSet<&str> =
             nodes(cib).filter(|node| is_seen(*node)).map(NodeState::id).collect();
         let mut unseen = configured.clone();
@@ -36,6 +37,12 @@ impl UnseenRemotes {
             .retain(|node| unseen.contains(node) || !seen.contains(&**node) && is_recorded(node));
         self.configured = Some(configured);
         &unseen - &self.added
+    }
+
+    /// The added nodes whose states do not say so yet, as the next DC and the tools need.
+    pub(crate) fn unrecorded(&self, cib: NodeRef<'_>) -> Vec<String> {
+        let added = nodes(cib).filter(|it| self.added.contains(it.id()) && !it.was_added());
+        added.map(|it| it.id().to_owned()).collect()
     }
 
     /// [PLAN-17] Holds the fencing of the nodes that were added and deleted again without ever being
@@ -116,24 +123,60 @@ mod tests {
         assert_eq!([fencings(&connection), fencings("")], [1, 0]);
     }
 
+    /// A CIB in which the disabled connection of `far` has stopped, and has left this state.
+    fn disconnected(state: &str, edit: (&str, &str)) -> Document {
+        let far = "<primitive id='far' class='ocf' provider='pacemaker' type='remote'><meta_attributes \
+                   id='m'><nvpair id='r' name='target-role' value='Stopped'/></meta_attributes></primitive>";
+        let state =
+            format!("<node_state id='far' uname='far' remote_node='true' in_ccm='0' {state}/>");
+        let text = cib(far, "").to_text(ha_xml::Form::UNFORMATTED);
+        let text = text.replace("</status>", &format!("{state}</status>")).replace(edit.0, edit.1);
+        Document::parse(text.replace("<cib ", "<cib dc-uuid='1' ").as_bytes()).unwrap()
+    }
+
+    fn count_fencings(cib: &Document) -> usize {
+        let options = UnpackOptions { now: 100, ..UnpackOptions::default() };
+        let cluster = Cluster::unpack_with_options(&crate::predicted(cib, options), options);
+        let plan = scheduler::Plan::make(cluster.unwrap(), Default::default());
+        let actions = crate::pending_actions(&plan).into_iter();
+        actions.filter(|(_, it)| plan.actions[*it].task == pcmk_types::Task::Stonith).count()
+    }
+
     /// [REM-27]
     #[test]
-    fn a_node_is_fenced_again_after_the_last_attempt_and_a_failed_fencing() {
-        let far = "id='far' class='ocf' provider='pacemaker' type='remote'";
-        let disabled = format!(
-            "<primitive {far}><meta_attributes id='m'><nvpair id='r' name='target-role' \
-             value='Stopped'/></meta_attributes></primitive>"
-        );
-        for (seen, fencings) in [("", 1), ("node_fenced='50'", 0)] {
-            let state =
-                format!("<node_state id='far' uname='far' remote_node='true' in_ccm='0' {seen}/>");
-            let text = cib(&disabled, "").to_text(ha_xml::Form::UNFORMATTED);
-            let text = text.replace("</status>", &format!("{state}</status>"));
-            let options = UnpackOptions { now: 100, ..UnpackOptions::default() };
-            let input = crate::predicted(&Document::parse(text.as_bytes()).unwrap(), options);
-            let cluster = Cluster::unpack_with_options(&input, options).unwrap();
-            let plan = scheduler::Plan::make(cluster, Default::default());
-            assert_eq!(plan.node_changes().len(), fencings, "{seen}");
+    fn a_node_stays_unclean_after_a_failed_attempt_unless_it_was_fenced_or_added() {
+        for (state, is_unclean) in
+            [("", true), ("node_fenced='50'", false), ("node_added='1'", false)]
+        {
+            let (cib, options) = (disconnected(state, ("", "")), UnpackOptions::default());
+            assert_eq!(count_fencings(&cib), usize::from(is_unclean), "{state}");
+            let shown =
+                Cluster::unpack_with_options(&crate::observed(&cib, options), options).unwrap();
+            assert_eq!(shown[shown.node_named("far").unwrap()].unclean, is_unclean, "{state}");
         }
+    }
+
+    /// [REM-27]
+    #[test]
+    fn the_dc_that_has_seen_the_addition_records_it() {
+        let (mut planner, options) = (Planner::default(), UnpackOptions::default());
+        planner.prepare(cib("", ""), options);
+        for (state, expected) in [("", &["far"][..]), ("node_added='1'", &[])] {
+            assert_eq!(
+                planner.prepare(disconnected(state, ("", "")), options).added_remotes,
+                expected
+            );
+        }
+    }
+
+    /// [REM-27]
+    #[test]
+    fn a_dc_that_shuts_down_leaves_the_fencing_to_the_next() {
+        let request = "<transient_attributes id='1'><instance_attributes id='t'><nvpair id='s' \
+                       name='shutdown' value='90'/></instance_attributes></transient_attributes><lrm>";
+        let cib = disconnected("", ("<lrm>", request));
+        assert_eq!(count_fencings(&cib), 0);
+        let input = Planner::default().prepare(cib, UnpackOptions::default());
+        assert!(input.doubts.holds().iter().any(|it| it.covers(&"start".into(), "db")));
     }
 }

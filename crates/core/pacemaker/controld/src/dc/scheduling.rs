@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use cib::Operation;
+use cib_status::NodeState;
 use ha_xml::{Document, Form, NodeRef};
 use messaging::cluster::ConfiguredNode;
 use planner::Planner;
@@ -24,6 +25,7 @@ use crate::options::Options;
 use crate::remote::status::remote_nodes_in;
 use crate::runtime::{Exit, Runtime, Timer};
 use crate::watchdog::WatchdogCheck;
+use crate::xml::element;
 
 /// The directory of the scheduler's saved inputs. The controller saves one there after a crash.
 pub const SCHEDULER_INPUT_DIR: &str = "/var/lib/pacemaker/pengine";
@@ -146,6 +148,11 @@ impl Scheduler<'_> {
         }
         self.set_step(Scheduling::Calculating { reference, deadline, is_stale: false });
         self.write_corrections(&observed.corrections);
+        for node in &input.added_remotes {
+            let state = element("node_state", &[("id", node), (NodeState::ADDED, "1")]);
+            let description = format!("Status update for new remote node {node}");
+            self.cib.update(self.rt, CibRequest::modify("status", &state), description);
+        }
     }
 
     /// Writes to the real CIB what the DC has corrected in the scheduler's input.

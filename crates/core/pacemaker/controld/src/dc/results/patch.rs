@@ -52,7 +52,7 @@ impl Results<'_> {
             ChangeKind::HistoryDeleted => self.abort_unless_down(change, "Resource state removal"),
             // A fencing or shutdown deletes only the contents of a state.
             ChangeKind::NodeStateDeleted => {
-                self.abort(Abort::restart("Node state removal").by(path))
+                self.abort(Abort::restart("Node state removal").by(path));
             }
             ChangeKind::Element(element) => self.on_element(element, path, node_id),
         }
