@@ -77,12 +77,6 @@ fn a_role_that_a_member_overrides_draws_a_warning() {
 }
 
 #[test]
-fn why_warns_of_a_blocked_member() {
-    assert!(run(&["crm_resource --why -r c"]).1.contains("c is blocked"));
-    assert_eq!(run(&["crm_resource --why -r d"]).1, "");
-}
-
-#[test]
 fn a_refresh_keeps_the_record_of_a_member_that_was_left_running() {
     let state = "in_ccm='true' crmd='online' join='member' expected='member'";
     let cib = CIB.replace(state, "in_ccm='false' crmd='offline' join='down' expected='down'");

@@ -21,7 +21,10 @@ pub(super) fn why(
     let cluster = &session.cluster;
     let is_running = |rsc: RscIdx| !cluster.locations(rsc, LocationKind::Current).is_empty();
     let state = |rsc: RscIdx| if is_running(rsc) { "running" } else { "not running" };
-    print_blocked(session, output);
+    // The output for a file equals upstream's.
+    for id in blocked_ids(cluster, session.rsc).iter().filter(|_| session.cib.is_live()) {
+        output.error(&format!("warning: {id} is blocked. Run `systole why {id}`."));
+    }
     let mut reason = Element::new("reason");
     let is_instance = resource.is_some_and(|name| name.contains(':'));
     let active = session.rsc.filter(|_| !is_instance).and_then(|rsc| active_instance(session, rsc));
@@ -71,16 +74,14 @@ pub(super) fn why(
     Ok(())
 }
 
-/// Warns of the selected resources that are blocked. They count as running, even after a failure.
-fn print_blocked(session: &Session, output: &mut Output) {
-    let cluster = &session.cluster;
-    for rsc in cluster.top_level.iter().copied() {
-        let is_selected = session.rsc.is_none_or(|it| cluster.outermost(it) == rsc);
-        if is_selected && cluster.any_has(rsc, RscFlags::BLOCKED) {
-            let id = &cluster[rsc].id;
-            output.error(&format!("warning: {id} is blocked. Run `systole why {id}`."));
-        }
-    }
+/// The top-level resources with a blocked member, or only that of `selected`. A blocked resource
+/// counts as running, even after a failure.
+fn blocked_ids(cluster: &Cluster, selected: Option<RscIdx>) -> Vec<&str> {
+    let blocked = cluster.top_level.iter().filter(|rsc| {
+        selected.is_none_or(|it| cluster.outermost(it) == **rsc)
+            && cluster.any_has(**rsc, RscFlags::BLOCKED)
+    });
+    blocked.map(|rsc| &*cluster[*rsc].id).collect()
 }
 
 /// The instance of an anonymous clone's resource that is active on `--node`, or else on any node.
@@ -202,5 +203,28 @@ fn is_unhealthy(cluster: &Cluster, rsc: RscIdx, node: Option<NodeIdx>) -> bool {
             let mut allowed = cluster[rsc].allowed.iter().peekable();
             allowed.peek().is_some() && allowed.all(|(node, _)| cluster.is_excluded_by_health(node))
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use ha_xml::Document;
+
+    use super::*;
+
+    #[test]
+    fn a_group_counts_as_blocked_with_its_member() {
+        let cib = "<cib have-quorum='1'><configuration><crm_config><cluster_property_set id='o'><nvpair \
+            id='s' name='stonith-enabled' value='false'/></cluster_property_set></crm_config><nodes>\
+            <node id='1' uname='n1'/></nodes><resources><group id='g'><primitive id='a' class='lsb' \
+            type='a'/></group><primitive id='b' class='lsb' type='b'/></resources></configuration>\
+            <status><node_state id='1' uname='n1' in_ccm='5' crmd='5' join='member' expected='member'>\
+            <lrm><lrm_resources><lrm_resource id='a' class='lsb' type='a'><lrm_rsc_op id='a_last_0' \
+            operation='stop' interval='0' call-id='2' rc-code='1' op-status='0' \
+            transition-key='1:1:0:x'/></lrm_resource></lrm_resources></lrm></node_state></status></cib>";
+        let cluster =
+            Cluster::unpack(&Document::parse(cib.as_bytes()).unwrap(), 100, false).unwrap();
+        let found = ["a", "b", "none"].map(|id| blocked_ids(&cluster, cluster.find(id)));
+        assert_eq!(found, [&["g"][..], &[], &["g"]]);
     }
 }
