@@ -1,24 +1,32 @@
 //! Keeps the replacement of a whole CIB from erasing what may be running on a node that cannot write
 //! its history again. The cluster would start those resources elsewhere.
 
-use cib_status::nodes;
+use std::collections::BTreeSet;
+
+use cib_status::{NodeState, nodes};
 use ha_xml::{Document, EditError, NodeRef};
 
-/// Gives `replacement` the state that `live` has for each remote node and each cluster node
-/// without a controller. A node that the replacement lacks is added only if it may run a resource.
+/// Gives `replacement` the states that `live` has for remote nodes and for cluster nodes without a
+/// controller, in place of its own. A node that it removes keeps its state only if it may run a resource.
 pub(super) fn keep_states(replacement: &mut Document, live: NodeRef<'_>) -> Result<(), EditError> {
-    let Some(status) = replacement.root().child("status").map(NodeRef::id) else { return Ok(()) };
-    for state in nodes(live).filter(|it| it.is_remote() || !it.has_controller()) {
-        let copy =
-            replacement.node(status).child_with_id("node_state", state.id()).map(NodeRef::id);
-        if copy.is_some() || state.histories().any(planner::may_be_active) {
-            replacement.insert_copy(status, copy, state.0)?;
-        }
-        if let Some(copy) = copy {
-            replacement.remove(copy)?;
-        }
+    let root = replacement.root();
+    let Some(status) = root.child("status").map(NodeRef::id) else { return Ok(()) };
+    let elements = root.child("configuration").into_iter().flat_map(NodeRef::descendants);
+    let configured = elements.filter_map(|it| match it.attr("name") {
+        Some("remote-node") => it.attr("value"),
+        _ => it.attr("id"),
+    });
+    let known = BTreeSet::from_iter(configured.chain(nodes(root).map(NodeState::id)));
+    let kept = Vec::from_iter(nodes(live).filter(|it| {
+        (it.is_remote() || !it.has_controller())
+            && (known.contains(it.id()) || it.histories().any(planner::may_be_active))
+    }));
+    let outdated =
+        nodes(root).filter(|it| it.is_remote() || kept.iter().any(|kept| kept.id() == it.id()));
+    for state in Vec::from_iter(outdated.map(|it| it.0.id())) {
+        replacement.remove(state)?;
     }
-    Ok(())
+    kept.into_iter().try_for_each(|state| replacement.insert_copy(status, None, state.0).map(drop))
 }
 
 #[cfg(test)]
@@ -36,7 +44,7 @@ mod tests {
                 )
             };
             let text = format!(
-                "<cib><status>{}</status></cib>",
+                "<cib><configuration><node id='4'/></configuration><status>{}</status></cib>",
                 String::from_iter(states.iter().map(state))
             );
             Document::parse(text.as_bytes()).unwrap()
@@ -47,11 +55,12 @@ mod tests {
             ("far", far, "start"),
             ("2", down, "start"),
             ("3", down, "stop"),
+            ("4", down, "stop"),
         ]);
-        let mut replacement = cib(&[("1", up, "stop"), ("far", far, "stop")]);
+        let mut replacement = cib(&[("1", up, "stop"), ("far", far, "stop"), ("old", far, "stop")]);
         keep_states(&mut replacement, live.root()).unwrap();
-        let is_active = |it: cib_status::NodeState<'_>| it.histories().any(planner::may_be_active);
+        let is_active = |it: NodeState<'_>| it.histories().any(planner::may_be_active);
         let states = Vec::from_iter(nodes(replacement.root()).map(|it| (it.id(), is_active(it))));
-        assert_eq!(states, [("1", false), ("far", true), ("2", true)]);
+        assert_eq!(states, [("1", false), ("far", true), ("2", true), ("4", false)]);
     }
 }

@@ -110,7 +110,7 @@ pub(crate) fn discount_failed_probes(input: &mut Document) {
     }
 }
 
-fn is_shutting_down(node: NodeState<'_>) -> bool {
+pub(crate) fn is_shutting_down(node: NodeState<'_>) -> bool {
     let mut requests = node.attributes(|name| name == "shutdown");
     requests.any(|request| request.attr("value").is_some_and(|time| time != "0"))
 }

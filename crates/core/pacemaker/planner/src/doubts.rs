@@ -2,18 +2,18 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use cib_status::{Hold, Verdict};
+use cib_status::{Hold, Verdict, cluster_nodes};
 use ha_xml::Document;
 use pcmk_types::key::clone_strip;
 use sched_model::UnpackOptions;
 
 use crate::absences::{self, Absence};
+use crate::corrections::is_shutting_down;
 use crate::late_arrivals::{PendingMigration, pending_migrations};
 use crate::notable::Notable;
 use crate::reach::{Constraints, Permitted};
 use crate::remotes::Remotes;
-use crate::status::is_dc_shutting_down;
-use crate::{guests, members, readdressed, unreachable, unseen_guests};
+use crate::{guests, members, readdressed, unreachable};
 
 /// What the history leaves open about members without a controller and remote nodes without a host.
 #[derive(Debug, Default)]
@@ -56,13 +56,13 @@ impl Doubts {
             Remotes::read(cib.root(), unseen, &unreachable.assumed_empty, &mut banned_from);
         permitted.retain(|node| remotes.has_no_host(node));
         verdict.holds.extend(remotes.holds(members::unprobed(cib.root())));
-        if is_dc_shutting_down(cib.root()) {
+        let dc = cluster_nodes(cib.root()).find(|it| Some(it.id()) == cib.root().attr("dc-uuid"));
+        if dc.is_some_and(is_shutting_down) {
             verdict.holds.extend(remotes.holds_for_next_dc(&verdict.unseen));
         }
         let absences = absences::find(cib.root(), &remotes, &constraints);
         verdict.holds.extend(absences.iter().filter_map(Absence::hold));
         verdict.holds.extend(readdressed::holds(cib, unpack_options, &constraints));
-        verdict.holds.extend(unseen_guests::holds(cib.root(), notable, &constraints));
         let migrating = pending_migrations(cib.root(), notable);
         Self {
             verdict,

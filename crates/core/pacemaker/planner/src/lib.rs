@@ -167,6 +167,10 @@ impl Planner {
         if options.fencing_enabled {
             doubts.add_holds(late_arrivals::holds(cib.root(), &self.notable, &doubts));
         }
+        if fences_unseen(options) {
+            let constraints = reach::Constraints::new(&cib, unpack_options);
+            doubts.add_holds(unseen_guests::holds(cib.root(), &self.notable, &constraints));
+        }
         doubts.add_holds(self.unseen.holds_for_deleted());
         doubts.add_holds(stranded::holds(cib.root(), &doubts, options.fencing_enabled));
         let mut input = cib;

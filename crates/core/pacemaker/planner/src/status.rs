@@ -1,6 +1,6 @@
 //! What a history or a node's state implies.
 
-use cib_status::{ClaimEntry, Entry, History, NodeState, cluster_nodes, nodes};
+use cib_status::{ClaimEntry, Entry, History, NodeState, nodes};
 use ha_xml::NodeRef;
 use pcmk_types::{Task, ocf};
 use sansio::mutant;
@@ -33,12 +33,6 @@ pub(crate) fn has_joined(node: NodeState<'_>) -> bool {
 pub fn is_lost(node: NodeState<'_>) -> bool {
     let is_unclean = node.has_left() && node.expected() != Some("down");
     is_unclean && !node.is_remote() && !mutant::active("CTRL-44/remove")
-}
-
-pub(crate) fn is_dc_shutting_down(cib: NodeRef<'_>) -> bool {
-    let dc = cluster_nodes(cib).find(|node| Some(node.id()) == cib.attr("dc-uuid"));
-    let mut requests = dc.into_iter().flat_map(|dc| dc.attributes(|name| name == "shutdown"));
-    requests.any(|pair| pair.attr("value").is_some_and(|time| time != "0"))
 }
 
 /// Whether a resource's entries were erased for a probe that has no result yet, and nothing shows

@@ -56,7 +56,7 @@ fn is_unseen(cib: NodeRef<'_>, guest: &str) -> bool {
 mod tests {
     use ha_xml::Document;
 
-    use crate::Doubts;
+    use crate::Planner;
 
     #[test]
     fn a_failed_stop_of_the_machine_holds_what_may_run_in_an_unseen_guest() {
@@ -79,7 +79,9 @@ mod tests {
                  call-id='2' op-status='0' {result}/></lrm_resource></lrm_resources></lrm>\
                  </node_state>{state}</status></cib>"
             );
-            let doubts = Doubts::of(&Document::parse(cib.as_bytes()).unwrap());
+            let doubts = Planner::default()
+                .prepare(Document::parse(cib.as_bytes()).unwrap(), Default::default())
+                .doubts;
             let is_held =
                 |id: &&str| doubts.holds().iter().any(|it| it.covers(&"start".into(), id));
             let ids = ["f", "db", "web", "vm"].into_iter().filter(is_held);

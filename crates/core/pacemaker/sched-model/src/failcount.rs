@@ -185,8 +185,8 @@ impl Cluster {
 
     /// [SCHED-131] Whether a deleted operation has failed on a node with `on-fail=ignore`.
     fn was_ignored(&self, node: NodeIdx, rsc: RscIdx, task: &Task, interval_ms: u32) -> bool {
-        let name = self[rsc].history_name.as_deref().unwrap_or(&self[rsc].id);
-        let histories = self.histories.for_resource(&self[node].name, name);
+        let name = self.name_in_history(rsc);
+        let histories = self.histories.for_resource(&self[node].name, &name);
         histories.flat_map(RscHistory::entries).any(|id| {
             let entry = &self.histories[id];
             (entry.task.as_ref(), entry.interval_ms) == (Some(task), interval_ms)

@@ -88,7 +88,13 @@ impl Cluster {
         let entries = histories.flat_map(RscHistory::entries).map(|it| &self.histories[it]);
         let others = Vec::from_iter(entries.filter(|it| it.task != Some(Task::Stop)));
         let is_failed_probe = |entry: &&HistoryEntry| {
-            let states = [ocf::OK, ocf::PROMOTED, ocf::DEGRADED, ocf::DEGRADED_PROMOTED];
+            let states = [
+                ocf::OK,
+                ocf::PROMOTED,
+                ocf::FAILED_PROMOTED,
+                ocf::DEGRADED,
+                ocf::DEGRADED_PROMOTED,
+            ];
             entry.is_probe()
                 && !(entry.is_pending() || entry.is_recovered())
                 && entry.rc.is_some_and(|rc| !states.contains(&rc))

@@ -27,7 +27,7 @@ struct MigrationEnds {
 impl Cluster {
     /// [SCHED-26] The ID under which a resource's history is recorded. For an anonymous instance,
     /// it has no instance number.
-    pub(super) fn name_in_history(&self, rsc: RscIdx) -> Arc<str> {
+    pub(crate) fn name_in_history(&self, rsc: RscIdx) -> Arc<str> {
         let name = self[rsc].history_name.as_deref().filter(|_| !mutant::active("SCHED-26/remove"));
         name.map_or_else(|| Arc::clone(&self[rsc].id), Arc::from)
     }

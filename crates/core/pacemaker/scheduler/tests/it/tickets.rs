@@ -62,7 +62,9 @@ fn the_advice_to_end_maintenance_names_a_ticket_that_a_running_resource_lacks() 
 /// [SCHED-134]
 #[test]
 fn a_failed_probe_does_not_get_a_node_fenced_for_a_missing_ticket() {
-    for (action, rc, fences) in [("monitor", 1, false), ("monitor", 0, true), ("start", 1, true)] {
+    for (action, rc, fences) in
+        [("monitor", 1, false), ("monitor", 0, true), ("monitor", 9, true), ("start", 1, true)]
+    {
         let small = || {
             let small = with_fencing(TestCluster::of(2)).primitive("db", &[], "");
             small.ran(0, "db", action, rc).constraint(&needs("db", "t", "fence"))

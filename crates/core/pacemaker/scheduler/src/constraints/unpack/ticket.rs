@@ -181,9 +181,14 @@ impl ConstraintUnpacker<'_> {
     /// [SCHED-133] Freezes the resources that no other lost ticket stops or demotes.
     pub(super) fn apply_freezes(&mut self) {
         let TicketLosses { frozen, forced } = std::mem::take(&mut self.losses);
-        for (rsc, constraint) in frozen.iter().filter(|(rsc, _)| !forced.contains(rsc)) {
-            self.cluster.set_cause(|cluster| ticket_cause(cluster, constraint));
-            self.freeze(*rsc);
+        for (rsc, constraint) in frozen {
+            self.cluster.set_cause(|cluster| ticket_cause(cluster, &constraint));
+            if !forced.contains(&rsc) {
+                self.freeze(rsc);
+            } else if constraint.role != Role::Promoted {
+                // A mere demotion would leave it managed, so it could restart without the ticket.
+                self.ban_for_ticket(rsc, &constraint);
+            }
         }
     }
 
