@@ -21,8 +21,11 @@ pub(super) fn keep_states(replacement: &mut Document, live: NodeRef<'_>) -> Resu
         (it.is_remote() || !it.has_controller())
             && (known.contains(it.id()) || it.histories().any(planner::may_be_active))
     }));
+    // [REM-27] A copy from before a restart must not make a remote node count as seen.
+    let is_seen =
+        |it: NodeState<'_>| it.is_remote() && (it.is_fenced().is_some() || it.was_added());
     let outdated =
-        nodes(root).filter(|it| it.is_remote() || kept.iter().any(|kept| kept.id() == it.id()));
+        nodes(root).filter(|it| is_seen(*it) || kept.iter().any(|kept| kept.id() == it.id()));
     for state in Vec::from_iter(outdated.map(|it| it.0.id())) {
         replacement.remove(state)?;
     }
@@ -49,7 +52,7 @@ mod tests {
             );
             Document::parse(text.as_bytes()).unwrap()
         };
-        let (up, down, far) = ("crmd='5'", "crmd='0'", "remote_node='true'");
+        let (up, down, far) = ("crmd='5'", "crmd='0'", "remote_node='true' node_fenced='0'");
         let live = cib(&[
             ("1", up, "start"),
             ("far", far, "start"),
