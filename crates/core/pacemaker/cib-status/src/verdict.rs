@@ -88,6 +88,17 @@ impl Held {
 }
 
 impl Hold {
+    /// The holds on the starts and promotions of resources that may be active on a node.
+    pub fn for_active(resources: Selection, node: &str, reason: &str, remedy: &str) -> [Self; 2] {
+        [Held::Start, Held::Promotion].map(|held| Self {
+            held,
+            resources: resources.clone(),
+            node: node.to_owned(),
+            reason: reason.to_owned(),
+            remedy: remedy.to_owned(),
+        })
+    }
+
     /// A hold on the fencing of a node.
     pub fn for_fencing(node: &str, reason: &str, remedy: &str) -> Self {
         Self {

@@ -3,7 +3,7 @@
 use std::cell::LazyCell;
 use std::collections::BTreeSet;
 
-use cib_status::{Held, History, Hold, Selection, nodes};
+use cib_status::{History, Hold, Selection, nodes};
 use ha_xml::NodeRef;
 
 use crate::guests::guest_names;
@@ -27,15 +27,14 @@ pub(crate) fn holds(cib: NodeRef<'_>, notable: &Notable) -> Vec<Hold> {
         if resources.is_empty() || !connections(cib).chain(guest_names(cib)).any(|id| id == node) {
             continue;
         }
-        holds.extend([Held::Start, Held::Promotion].map(|held| Hold {
-            held,
-            resources: Selection::Only(resources.clone()),
-            node: node.to_owned(),
-            reason: format!(
+        holds.extend(Hold::for_active(
+            Selection::Only(resources),
+            node,
+            &format!(
                 "it may be running on the remote node {node}, which was lost during its probe"
             ),
-            remedy: format!("Start the connection to {node}, or fence that node."),
-        }));
+            &format!("Start the connection to {node}, or fence that node."),
+        ));
     }
     holds
 }

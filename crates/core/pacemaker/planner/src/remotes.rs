@@ -76,14 +76,17 @@ impl Remotes {
     pub(crate) fn holds(&self, unprobed_member: Option<&str>) -> Vec<Hold> {
         let mut holds = Vec::new();
         for (node, Hostless { suspects, unprobed }) in &self.hostless {
-            let kinds = [Held::Start, Held::Promotion].into_iter().filter(|_| !unprobed.is_empty());
-            holds.extend(kinds.map(|held| Hold {
-                held,
-                resources: Selection::Only(unprobed.clone()),
-                node: node.clone(),
-                reason: format!("it may be running on the remote node {node}, which was disconnected before its probe"),
-                remedy: format!("Start the connection to {node}, or fence that node."),
-            }));
+            if !unprobed.is_empty() {
+                holds.extend(Hold::for_active(
+                    Selection::Only(unprobed.clone()),
+                    node,
+                    &format!(
+                        "it may be running on the remote node {node}, which was disconnected \
+                         before its probe"
+                    ),
+                    &format!("Start the connection to {node}, or fence that node."),
+                ));
+            }
             holds.extend(unprobed_member.map(|member| Hold {
                 held: Held::Promotion,
                 resources: suspects.clone(),
@@ -105,15 +108,9 @@ impl Remotes {
         for (node, hostless) in self.hostless.iter().filter(|(node, _)| unseen.contains(*node)) {
             let remedy = "Wait until another node is the DC.";
             holds.push(Hold::for_fencing(node, "the DC is shutting down", remedy));
-            holds.extend([Held::Start, Held::Promotion].map(|held| Hold {
-                held,
-                resources: hostless.suspects.clone(),
-                node: node.clone(),
-                reason: format!(
-                    "it may be running on the remote node {node}, which was never probed"
-                ),
-                remedy: remedy.to_owned(),
-            }));
+            let reason =
+                format!("it may be running on the remote node {node}, which was never probed");
+            holds.extend(Hold::for_active(hostless.suspects.clone(), node, &reason, remedy));
         }
         holds
     }

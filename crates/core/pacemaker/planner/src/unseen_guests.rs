@@ -1,6 +1,6 @@
 //! [REM-37] Guests that were never probed, and whose virtual machine cannot be stopped.
 
-use cib_status::{Held, History, Hold, Selection, nodes};
+use cib_status::{History, Hold, Selection, nodes};
 use ha_xml::NodeRef;
 use pcmk_types::{Task, ocf};
 
@@ -23,17 +23,12 @@ pub(crate) fn holds(
         let Some(guest) = guest.filter(|it| is_unseen(cib, it)) else { continue };
         let mut allowed = constraints.allowed_on(guest);
         allowed.remove(machine);
-        holds.extend([Held::Start, Held::Promotion].map(|held| Hold {
-            held,
-            resources: Selection::Only(allowed.clone()),
-            node: guest.to_owned(),
-            reason: format!(
-                "it may be running in {guest}, which was never probed and cannot be stopped"
-            ),
-            remedy: format!(
-                "Stop {machine} by hand, then run `crm_resource --cleanup -r {machine}`."
-            ),
-        }));
+        holds.extend(Hold::for_active(
+            Selection::Only(allowed),
+            guest,
+            &format!("it may be running in {guest}, which was never probed and cannot be stopped"),
+            &format!("Stop {machine} by hand, then run `crm_resource --cleanup -r {machine}`."),
+        ));
     }
     holds
 }

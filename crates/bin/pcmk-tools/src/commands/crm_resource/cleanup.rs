@@ -330,9 +330,6 @@ pub(super) fn cleanup(
     args: &Args,
     output: &mut Output,
 ) -> Result<(), CommandError> {
-    if args.interval.is_some() && args.operation.is_none() {
-        output.error("warning: --interval has no effect without --operation.");
-    }
     let mut cleaner = Cleaner::new(session, args, output)?;
     if let Some(rsc) = session.rsc {
         return clean_resource(&mut cleaner, rsc, session.node, Scope::Failures);

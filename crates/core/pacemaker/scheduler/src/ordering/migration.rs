@@ -44,11 +44,20 @@ pub(super) fn cancel_migration_to_restarting_guest(cluster: &mut Cluster) -> boo
         && cluster.actions.latest_first().any(|idx| {
             let action = &cluster.actions[idx];
             let migrating = action.rsc.filter(|_| action.task == Task::MigrateTo);
-            migrating.is_some_and(|rsc| {
-                is_doomed(cluster, rsc)
-                    && (cancel_migration(cluster, rsc) | start_after_connection(cluster, rsc))
-            })
+            migrating.is_some_and(|rsc| is_doomed(cluster, rsc) && cancel_migration(cluster, rsc))
         })
+}
+
+/// [SCHED-136] Orders each start that has replaced a migration after its target's connection, and
+/// returns whether an edge is new.
+pub(super) fn order_replacing_starts(cluster: &mut Cluster) -> bool {
+    let abandoned = cluster.actions.latest_first().filter_map(|idx| {
+        let action = &cluster.actions[idx];
+        action.rsc.filter(|_| action.task == Task::MigrateFrom && !action.is(ActionFlags::RUNNABLE))
+    });
+    let abandoned: Vec<RscIdx> = abandoned.collect();
+    cluster.verdict.is_planned
+        && abandoned.into_iter().filter(|rsc| start_after_connection(cluster, *rsc)).count() > 0
 }
 
 /// [MIGRATE-10] Whether `stop` only cleans up the source of a virtual machine that has migrated, and

@@ -48,7 +48,9 @@ use self::implied::{
 use self::inputs::TrackedInputs;
 use self::invalid::disable_invalid_orderings;
 use self::members::MemberTallies;
-use self::migration::{cancel_looping_migration, cancel_migration_to_restarting_guest};
+use self::migration::{
+    cancel_looping_migration, cancel_migration_to_restarting_guest, order_replacing_starts,
+};
 use self::moves::order_moves_after_fencing;
 use self::pending::order_after_pending_starts;
 use self::probes::order_probes;
@@ -165,6 +167,7 @@ impl Orderer<'_> {
             if !require_promotions_after_restarts(self.cluster, self.orderings)
                 && !interrupt_dependents(self.cluster, self.orderings)
                 && !cancel_migration_to_restarting_guest(self.cluster)
+                && !order_replacing_starts(self.cluster)
             {
                 break;
             }

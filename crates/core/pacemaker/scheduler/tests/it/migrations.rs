@@ -2,7 +2,7 @@
 
 use crate::cluster::{TestCluster, entry, primitive};
 use crate::orders::{assert_sequence, is_sequence};
-use crate::planned::{FAR, PLANNED, collective, connection};
+use crate::planned::{FAR, PLANNED, collective, connection, without_probes};
 use crate::roles::{ban, clone, cluster, does};
 
 const MIGRATABLE: (&str, &str) = ("allow-migrate", "true");
@@ -287,4 +287,23 @@ fn a_target_that_has_stopped_after_the_recovery_of_the_source_is_not_active() {
             "{transition}"
         );
     }
+}
+
+/// [SCHED-136]
+#[test]
+fn the_start_that_replaces_a_migration_follows_the_moving_connection() {
+    let small = without_probes(2)
+        .resource(FAR)
+        .primitive("base", &[], "")
+        .primitive("vm", &[MIGRATABLE], "")
+        .constraint("<rsc_order id='o' first='base' then='vm'/>")
+        .constraint(&(ban("vm", "one") + &ban("vm", "two")))
+        .constraint(&(ban("base", "one") + &ban("far", "one")))
+        .ran(0, "base", "start", 0)
+        .ran(0, "vm", "start", 0)
+        .history(0, connection("far", "start", 0))
+        .status("<node_state id='far' uname='far' remote_node='true' in_ccm='true'/>")
+        .status(PLANNED);
+    assert_sequence(&small, &["vm_stop_0", "vm_start_0"]);
+    assert_sequence(&small, &["far_migrate_from_0", "far_stop_0", "vm_start_0"]);
 }
