@@ -307,3 +307,20 @@ fn the_start_that_replaces_a_migration_follows_the_moving_connection() {
     assert_sequence(&small, &["vm_stop_0", "vm_start_0"]);
     assert_sequence(&small, &["far_migrate_from_0", "far_stop_0", "vm_start_0"]);
 }
+
+/// [MIGRATE-2]
+#[test]
+fn an_unexpected_probe_result_clears_the_target_of_a_failed_migration() {
+    let ends = "migrate_source='one' migrate_target='two' interval=";
+    let failed = entry("vm", "migrate_to", 1).replace("interval=", ends);
+    let probe = entry("vm", "monitor", 7).replace("1699999000", "1699999500");
+    let copy = probe[probe.find("<lrm_rsc_op").unwrap()..].replace("last_0", "last_failure_0");
+    let small = cluster(2)
+        .primitive("vm", &[MIGRATABLE, ("target-role", "Stopped")], "")
+        .history(0, failed)
+        .history(1, probe.replace("</lrm_resource>", &copy));
+    assert!(does(&small, "vm_stop_0 two"), "{:?}", small.actions());
+    let planned = small.status(PLANNED);
+    assert!(!does(&planned, "vm_stop_0 two"), "{:?}", planned.actions());
+    assert!(does(&planned, "vm_stop_0 one"), "{:?}", planned.actions());
+}
