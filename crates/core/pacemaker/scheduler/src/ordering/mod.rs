@@ -51,7 +51,7 @@ use self::members::MemberTallies;
 use self::migration::{
     cancel_looping_migration, cancel_migration_to_restarting_guest, order_replacing_starts,
 };
-use self::moves::order_moves_after_fencing;
+use self::moves::{order_cancellations_after_fencing, order_moves_after_fencing};
 use self::pending::order_after_pending_starts;
 use self::probes::order_probes;
 use self::renames::order_probes_after_removed;
@@ -138,6 +138,7 @@ pub(crate) fn apply_orderings(
         order_probes_after_removed(orderer.cluster);
         order_stops_after_discovery(orderer.cluster, constraints);
         order_moves_after_fencing(orderer.cluster, colocations, may_stay);
+        order_cancellations_after_fencing(orderer.cluster);
     }
     OrderingOutcome { held_actions, unpaired: orderer.unpaired }
 }

@@ -1,5 +1,5 @@
-//! [SCHED-80] Keeps a healthy resource running until the fencing or unfencing that its next start
-//! waits for.
+//! [SCHED-80] Keeps a healthy resource running and monitored until the fencing or unfencing that
+//! its next start or promotion waits for.
 //!
 //! A stop does not wait for a fencing by itself. If that fencing fails, a resource that only had to
 //! move would stay down.
@@ -44,18 +44,12 @@ pub(super) fn order_moves_after_fencing(
     colocations: &Colocations,
     may_stay: &BTreeSet<RscIdx>,
 ) {
-    let is_fencing = |idx: &ActionIdx| {
-        let action = &cluster.actions[*idx];
-        action.task == Task::Stonith
-            && !action.is(ActionFlags::PSEUDO)
-            && belongs_in_graph(cluster, *idx)
-    };
     let is_stopped = |rsc: &RscIdx| !graph_actions(cluster, *rsc, &Task::Stop).is_empty();
     let stopped = Vec::from_iter(may_stay.iter().copied().filter(is_stopped));
     if stopped.is_empty() {
         return;
     }
-    for fencing in Vec::from_iter(cluster.actions.latest_first().filter(is_fencing)) {
+    for fencing in fencings(cluster) {
         let waiting = actions_after(cluster, fencing);
         let start_waits = |rsc: &RscIdx| {
             graph_actions(cluster, *rsc, &Task::Start).iter().any(|it| waiting.contains(it))
@@ -70,6 +64,34 @@ pub(super) fn order_moves_after_fencing(
             cluster.actions.order(fencing, *stop, OrderingFlags::ORDERED);
         }
     }
+}
+
+/// [SCHED-137] Keeps an instance's monitor active until each fencing that its promotion waits for
+/// has succeeded.
+pub(super) fn order_cancellations_after_fencing(cluster: &mut Cluster) {
+    for fencing in fencings(cluster) {
+        let waiting = actions_after(cluster, fencing);
+        let promotions = waiting.iter().filter(|it| cluster.actions[**it].task == Task::Promote);
+        let inputs = promotions.flat_map(|it| &cluster.actions[*it].before).map(|it| it.action);
+        let can_wait = |idx: &ActionIdx| {
+            cluster.actions[*idx].task == Task::Cancel
+                && actions_after(cluster, *idx).is_subset(&waiting)
+        };
+        for cancel in Vec::from_iter(inputs.filter(can_wait)) {
+            cluster.actions.order(fencing, cancel, OrderingFlags::ORDERED);
+        }
+    }
+}
+
+/// The fencings and unfencings that a fence device executes.
+fn fencings(cluster: &Cluster) -> Vec<ActionIdx> {
+    let is_fencing = |idx: &ActionIdx| {
+        let action = &cluster.actions[*idx];
+        action.task == Task::Stonith
+            && !action.is(ActionFlags::PSEUDO)
+            && belongs_in_graph(cluster, *idx)
+    };
+    cluster.actions.latest_first().filter(is_fencing).collect()
 }
 
 /// The actions of the graph that wait for `first`, directly or through others.

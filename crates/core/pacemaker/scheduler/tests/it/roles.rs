@@ -1,7 +1,7 @@
 //! Orders and colocations that involve promoted roles, instance counts and interleaving.
 
 use crate::cluster::{LOST, TestCluster, entry, primitive};
-use crate::orders::assert_sequence;
+use crate::orders::{assert_sequence, is_sequence};
 use crate::planned::PLANNED;
 
 pub(crate) fn cluster(nodes: usize) -> TestCluster {
@@ -511,4 +511,24 @@ fn a_failed_promotion_expires_only_after_its_restart() {
     assert!(!does(&small("demote"), "db_stop"));
     assert!(does(&small("demote").status(PLANNED), "db_stop"));
     assert!(small("start").status(PLANNED).plan().failed_ops.is_empty());
+}
+
+/// [SCHED-137]
+#[test]
+fn an_instance_is_monitored_until_the_fencing_that_its_promotion_waits_for() {
+    let waits = |planner| {
+        let small = cluster(3)
+            .fencing()
+            .resource("<primitive id='power' class='stonith' type='fence_dummy'/>")
+            .resource(&database(("notify", "false")))
+            .attribute(0, "master-db", "10")
+            .history(0, monitored("start", 11_000, 0))
+            .ran(2, "db", "promote", 0)
+            .constraint(&ban("dbs", "two"))
+            .state(2, LOST)
+            .status(planner);
+        assert_sequence(&small, &["db_monitor_11000", "db_promote_0"]);
+        is_sequence(&small, &["stonith-three-reboot", "db_monitor_11000"])
+    };
+    assert_eq!([waits(""), waits(PLANNED)], [false, true]);
 }
