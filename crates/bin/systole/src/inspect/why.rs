@@ -79,8 +79,9 @@ pub(crate) fn run(args: &Args) -> Result<(), InspectError> {
         let unpack_options = cib::unpack_options(args.at.or(cib::execution_date(&input)));
         // The scheduler would plan to fence every node of a file without a status.
         let started = inspect::audit::as_started(&input);
+        let cib = started.as_ref().unwrap_or(&input);
         let mut diagnosis =
-            Diagnosis::new(started.as_ref().unwrap_or(&input), unpack_options)?.with_lines();
+            Diagnosis::new(cib, unpack_options)?.with_expiries(cib, unpack_options).with_lines();
         diagnosis.find_changed_parameters(saved_inputs::before(&file));
         report.add_present(&diagnosis, None)?;
         if started.is_some() {

@@ -166,7 +166,7 @@ impl Diagnosis {
         ))
     }
 
-    fn changes(&self) -> impl Iterator<Item = (Subject, ActionIdx)> {
+    pub(super) fn changes(&self) -> impl Iterator<Item = (Subject, ActionIdx)> {
         let all = self
             .actions
             .iter()

@@ -120,6 +120,7 @@ impl Diagnosis {
 
     fn notes(&self, rsc: RscIdx, trace: &Trace) -> Vec<String> {
         let mut notes = Vec::from_iter(self.unknown_elsewhere(rsc));
+        notes.extend(self.expiry_notes.get(&*self.plan[rsc].id).cloned());
         notes.extend(self.plan.migration_obstacle(rsc).map(|reason| {
             format!("The move is a stop and a start, not a live migration: {reason}.")
         }));

@@ -5,6 +5,7 @@
 mod actions;
 mod answer;
 mod brief;
+mod expiries;
 mod failures;
 mod fencing;
 mod overview;
@@ -40,6 +41,8 @@ pub struct Diagnosis {
     membership: Option<Membership>,
     /// The names of the parameters that differ from those in an earlier CIB.
     changed_parameters: BTreeMap<RscIdx, Vec<String>>,
+    /// What the next expiry will do to each resource, by ID.
+    expiry_notes: BTreeMap<String, String>,
     tracer: RefCell<Tracer>,
     pending: OnceCell<pending::PendingActions>,
     /// The elements of the configuration that a cause can cite, by ID.
@@ -61,6 +64,7 @@ impl Diagnosis {
             cites_lines: false,
             membership: None,
             changed_parameters: BTreeMap::new(),
+            expiry_notes: BTreeMap::new(),
             tracer: RefCell::default(),
             pending: OnceCell::new(),
             elements: OnceCell::new(),

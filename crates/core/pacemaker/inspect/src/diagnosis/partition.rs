@@ -44,7 +44,7 @@ impl Diagnosis {
             cib_status::set(&mut cib, state, "in_ccm", "false");
             cib_status::set(&mut cib, state, "crmd", "offline");
         }
-        Ok(Self { membership, ..Self::new(&cib, options)? })
+        Ok(Self { membership, ..Self::new(&cib, options)?.with_expiries(&cib, options) })
     }
 
     /// Whether the status shows no node as online, so that it says nothing.

@@ -446,3 +446,21 @@ fn an_orphan_cites_only_the_node_on_which_it_is_active() {
     let cited = String::from_iter(causes.iter().flat_map(|it| &it.sources).map(|it| &*it.text));
     assert_says(&cited, &["on n2"], &["on n1"]);
 }
+
+#[test]
+fn the_end_of_a_timed_ban_is_predicted() {
+    let ban = |id: &str, end: &str| {
+        format!(
+            "<rsc_location id='{id}' rsc='g'><rule id='{id}-r' score='-INFINITY'><expression \
+             id='{id}-n' attribute='#uname' operation='eq' value='n1'/><date_expression \
+             id='{id}-d' operation='lt' end='2027-01-01 {end}Z'/></rule></rsc_location>"
+        )
+    };
+    let bans = ban("short", "00:00:30") + &ban("long", "00:02:00");
+    let cib = Staged::running(&group(""), &(location("g", "n1", "50") + &bans)).0;
+    assert_says(
+        &text(&diagnose(&cib).with_expiries(&cib, options_for(&cib)), "g"),
+        &["In 2m, a rule's date or a timeout changes this: stop on n2, start on n1.", "[fs app]"],
+        &[],
+    );
+}
