@@ -107,7 +107,7 @@ pub(crate) fn explain_cib(
 }
 
 /// The actions that the DC holds back, each with its reason and remedy.
-pub(crate) fn held_actions(cib: &Document, unpack_options: UnpackOptions) -> Option<OutputItem> {
+pub(crate) fn held_actions(cib: &Document, unpack_options: UnpackOptions) -> Option<Vec<String>> {
     let input = planner::predicted_if_held(cib, unpack_options)?;
     let plan = crate::planning::plan(
         Cluster::unpack_with_options(&input, unpack_options).ok()?,
@@ -118,8 +118,12 @@ pub(crate) fn held_actions(cib: &Document, unpack_options: UnpackOptions) -> Opt
         format!("{} is not {verb} because {}. {}", plan[rsc].def.id, hold.reason, hold.remedy)
     });
     let lines: std::collections::BTreeSet<String> = lines.collect();
-    (!lines.is_empty())
-        .then(|| OutputItem::list("Held Actions", lines.into_iter().map(item).collect()))
+    (!lines.is_empty()).then(|| lines.into_iter().collect())
+}
+
+/// The section of `crm_mon` for the lines of [`held_actions`].
+pub(crate) fn held_section(lines: Vec<String>) -> OutputItem {
+    OutputItem::list("Held Actions", lines.into_iter().map(item).collect())
 }
 
 fn item(text: String) -> OutputItem {

@@ -44,7 +44,9 @@ impl Printer {
             }
             Ok(Rendered::Text(_)) if self.format == Format::None => ExitCode::OK,
             Ok(Rendered::Text(text) | Rendered::Html(text)) => self.write(&text, ExitCode::OK),
-            Ok(Rendered::Xml(elements)) => self.print_xml(elements, &[], ExitCode::OK),
+            Ok(Rendered::Xml { elements, warnings }) => {
+                self.print_xml(elements, &warnings, ExitCode::OK)
+            }
             Err(error) => self.print_no_status(&error),
         }
     }

@@ -35,7 +35,7 @@ pub(super) struct Snapshot {
 pub(super) enum Rendered {
     Text(String),
     Html(String),
-    Xml(Vec<Element>),
+    Xml { elements: Vec<Element>, warnings: Vec<String> },
     SimpleStatus { line: String, is_healthy: bool },
 }
 
@@ -93,17 +93,19 @@ pub(super) fn render(
     };
     Ok(match settings.format {
         Format::Xml | Format::LegacyXml => {
-            let elements = report.xml(&mut cluster);
-            Rendered::Xml(elements.into_iter().chain(explanation_xml).collect())
+            let elements = report.xml(&mut cluster).into_iter().chain(explanation_xml).collect();
+            // The schema has no element for holds, and the legacy format has none for warnings.
+            let held = (settings.format == Format::Xml).then(holds).into_iter().flatten().flatten();
+            Rendered::Xml { elements, warnings: held.map(|it| format!("warning: {it}")).collect() }
         }
         Format::Html => {
             let mut entries = report.html(&mut cluster);
-            entries.extend(holds().into_iter().chain(explanation));
+            entries.extend(holds().map(explain::held_section).into_iter().chain(explanation));
             Rendered::Html(page(header, &entries, &[]))
         }
         _ => {
             let (mut text, mut entries) = (String::new(), report.text(&mut cluster));
-            let lists = holds().into_iter().chain(explanation);
+            let lists = holds().map(explain::held_section).into_iter().chain(explanation);
             entries.extend(lists.flat_map(|list| [OutputItem::Blank, list]));
             entries.iter().for_each(|entry| entry.write(0, &mut text));
             Rendered::Text(text)

@@ -278,7 +278,8 @@ impl Connection {
                 let reason = Some("Remote connection inactive");
                 self.report(call, ocf::NOT_RUNNING, ExecStatus::Done, reason);
             }
-            Task::Stop if self.migration == Migration::Expected => {
+            // Only the node can still report a takeover. The new host announces one before its result.
+            Task::Stop if self.migration == Migration::Expected && self.is_connected => {
                 let deadline = now + timeout / 2;
                 self.running = Some(Running { queued, wait: Wait::Migration, deadline, expiry });
             }
@@ -346,6 +347,9 @@ impl Connection {
         }
         if is_stop {
             self.effects.extend([Effect::NodeDown, Effect::ReportStop]);
+        }
+        if let Some(running) = self.take_waiting(Wait::Migration) {
+            self.stop(running.queued.action.call);
         }
     }
 

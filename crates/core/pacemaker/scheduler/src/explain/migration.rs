@@ -38,6 +38,13 @@ impl Plan {
         })
     }
 
+    /// The source and target of a live migration that has begun, and that the transition completes.
+    pub(super) fn continued_migration(&self, rsc: RscIdx) -> Option<(NodeIdx, NodeIdx)> {
+        let arrival = self.required(rsc, &Task::MigrateFrom)?;
+        let ends = self[rsc].partial_source.zip(self[rsc].partial_target);
+        ends.filter(|_| self.actions[arrival].is(ActionFlags::ADDED_TO_GRAPH))
+    }
+
     /// What requires a real stop of a healthy resource that may migrate.
     fn forced_stop(&self, rsc: RscIdx, from: NodeIdx) -> Option<String> {
         let actions =

@@ -10,6 +10,7 @@ mod migration;
 mod obstacles;
 mod promotion;
 mod restart;
+mod state;
 mod summary;
 mod trace;
 

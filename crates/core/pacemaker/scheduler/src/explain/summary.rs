@@ -12,7 +12,6 @@ use super::restart::changed;
 use super::{FenceReport, NodeReport, ResourceReport};
 use crate::causes;
 use crate::common::nodes::fencing_hold;
-use crate::common::resources::replicas;
 use crate::plan::Plan;
 
 /// The number of causes that fit into the first sentence. The rest become details.
@@ -195,39 +194,6 @@ impl Plan {
         found
     }
 
-    /// Describes the current state, as in "is running on n1".
-    fn present_state(&self, rsc: RscIdx) -> String {
-        let resource = &self[rsc];
-        let nodes = &resource.running_on;
-        let state = if nodes.is_empty() {
-            let mut replicas = replicas(self, self.outermost(rsc)).into_iter();
-            let guest = replicas.find(|it| it.child == Some(rsc)).and_then(|it| it.node);
-            if guest.is_some_and(|it| self.is_unprobed_guest(it)) {
-                return "has not been probed in its running container".to_owned();
-            }
-            let state =
-                if self.is_isolated() { "is not active in this partition" } else { "is stopped" };
-            return state.to_owned();
-        } else if nodes.iter().all(|node| !self[*node].online) {
-            "was running"
-        } else if resource.is(RscFlags::BLOCKED) {
-            "is blocked"
-        } else if resource.is(RscFlags::FAILED) {
-            "has failed"
-        } else if self.is_starting(rsc) {
-            "is starting"
-        } else if resource.pending_task == Some(Task::Stop) {
-            "is stopping"
-        } else if resource.pending_task == Some(Task::Promote) {
-            "is being promoted"
-        } else if resource.role == Role::Promoted {
-            "is promoted"
-        } else {
-            "is running"
-        };
-        format!("{state} on {}", self.node_list(nodes))
-    }
-
     pub(super) fn verdict(&self, report: &ResourceReport, nodes: &[&NodeReport]) -> Verdict {
         let rsc = report.rsc;
         let resource = &self[rsc];
@@ -344,12 +310,13 @@ impl Plan {
                 self.choice_cause(rsc, to, nodes),
             );
         }
-        if from.contains(&to) {
+        let is_migrating = self.continued_migration(rsc).is_some();
+        if from.contains(&to) && !is_migrating {
             return self.staying_verdict(rsc, to, nodes);
         }
-        let outcome = format!("will move to {name}");
-        let left: Vec<&NodeReport> =
-            nodes.iter().copied().filter(|node| from.contains(&node.index)).collect();
+        let outcome = format!("will {} {name}", if is_migrating { "end up on" } else { "move to" });
+        let is_left = |node: &&NodeReport| node.index != to && from.contains(&node.index);
+        let left: Vec<&NodeReport> = nodes.iter().copied().filter(is_left).collect();
         if left.is_empty() && !self.options.symmetric {
             return Verdict::new(outcome, opt_in(&self.node_list(from)));
         }

@@ -4,6 +4,7 @@ use crate::cluster::{TestCluster, entry, primitive};
 use crate::orders::{assert_sequence, is_sequence};
 use crate::planned::{FAR, PLANNED, collective, connection, without_probes};
 use crate::roles::{ban, clone, cluster, does};
+use crate::summaries::text;
 
 const MIGRATABLE: (&str, &str) = ("allow-migrate", "true");
 
@@ -323,4 +324,11 @@ fn an_unexpected_probe_result_clears_the_target_of_a_failed_migration() {
     let planned = small.status(PLANNED);
     assert!(!does(&planned, "vm_stop_0 two"), "{:?}", planned.actions());
     assert!(does(&planned, "vm_stop_0 one"), "{:?}", planned.actions());
+}
+
+#[test]
+fn a_half_completed_migration_is_not_explained_as_a_recovery() {
+    let answer = &text(&halfway(&primitive("vm", &[MIGRATABLE], ""), "vm"), "vm")[0];
+    let expected = "vm is migrating from one to two and will end up on two: location constraint";
+    assert!(answer.starts_with(expected), "{answer}");
 }

@@ -5,7 +5,7 @@ use sched_model::Cluster;
 use scheduler::{Plan, ScoreLogOptions, Summary};
 
 use crate::cluster::{LOST, TestCluster, entry, primitive, view};
-use crate::planned::{collective, without_probes};
+use crate::planned::{FAR, collective, connection, without_probes};
 
 const DEVICE: &str = r#"<primitive id="f" class="stonith" type="fence_x"/>"#;
 const DISABLED: &[(&str, &str)] = &[("target-role", "Stopped")];
@@ -541,4 +541,17 @@ fn the_cleanup_of_a_unique_instance_has_its_number() {
         let command = plan.cleanup_command(plan.find("web:0").unwrap());
         assert_eq!(command, format!("`crm_resource --cleanup -r {id}`"));
     }
+}
+
+#[test]
+fn the_state_on_a_remote_node_is_unknown_once_its_host_is_lost() {
+    let far = format!(
+        "<node_state id='far' uname='far' remote_node='true' in_ccm='true'><lrm id='far'>\
+         <lrm_resources>{}</lrm_resources></lrm></node_state>",
+        entry("web", "start", 0)
+    );
+    let small = web(3).fencing().resource(DEVICE).resource(FAR).status(&far);
+    let small = small.history(2, connection("far", "start", 0));
+    assert!(text(&small, "web")[0].starts_with("web is running on far"));
+    assert!(text(&small.state(2, LOST), "web")[0].starts_with("web was running on far"));
 }

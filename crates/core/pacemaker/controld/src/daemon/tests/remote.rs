@@ -263,6 +263,22 @@ fn a_healthy_monitor_reports_once_and_survives_a_migration_attempt() {
 }
 
 #[test]
+fn a_stop_does_not_wait_for_the_takeover_of_a_lost_connection() {
+    for is_lost_first in [true, false] {
+        let mut kit = monitored();
+        on_connection(&mut kit, "migrate_to", "");
+        if is_lost_first {
+            kit.disconnect("remote");
+        }
+        on_connection(&mut kit, "stop", "");
+        if !is_lost_first {
+            kit.disconnect("remote");
+        }
+        assert_eq!(results(&kit, "far_stop_0", 0, 0), 1, "{is_lost_first}");
+    }
+}
+
+#[test]
 fn an_unanswered_request_ends_the_connection() {
     let mut kit = monitored();
     on_far(&mut kit, "start", "");

@@ -1,0 +1,50 @@
+//! Describes the state of a resource before the transition.
+
+use pcmk_types::Task;
+use sched_model::{NodeIdx, Role, RscFlags, RscIdx};
+
+use crate::common::resources::replicas;
+use crate::plan::Plan;
+
+impl Plan {
+    /// Describes the current state, as in "is running on n1".
+    pub(super) fn present_state(&self, rsc: RscIdx) -> String {
+        let resource = &self[rsc];
+        let nodes = &resource.running_on;
+        let state = if nodes.is_empty() {
+            let mut replicas = replicas(self, self.outermost(rsc)).into_iter();
+            let guest = replicas.find(|it| it.child == Some(rsc)).and_then(|it| it.node);
+            if guest.is_some_and(|it| self.is_unprobed_guest(it)) {
+                return "has not been probed in its running container".to_owned();
+            }
+            let state =
+                if self.is_isolated() { "is not active in this partition" } else { "is stopped" };
+            return state.to_owned();
+        } else if nodes.iter().all(|node| self.is_out_of_reach(*node)) {
+            "was running"
+        } else if let Some((source, target)) = self.continued_migration(rsc) {
+            return format!("is migrating from {} to {}", self[source].name, self[target].name);
+        } else if resource.is(RscFlags::BLOCKED) {
+            "is blocked"
+        } else if resource.is(RscFlags::FAILED) {
+            "has failed"
+        } else if self.is_starting(rsc) {
+            "is starting"
+        } else if resource.pending_task == Some(Task::Stop) {
+            "is stopping"
+        } else if resource.pending_task == Some(Task::Promote) {
+            "is being promoted"
+        } else if resource.role == Role::Promoted {
+            "is promoted"
+        } else {
+            "is running"
+        };
+        format!("{state} on {}", self.node_list(nodes))
+    }
+
+    /// Whether a node is offline, or is connected through a host that is.
+    fn is_out_of_reach(&self, node: NodeIdx) -> bool {
+        let host = self[node].connection.and_then(|it| self.current_node(it));
+        !self[node].online || host.is_some_and(|it| !self[it].online)
+    }
+}
