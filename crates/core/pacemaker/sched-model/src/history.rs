@@ -46,7 +46,8 @@ pub struct HistoryEntry {
     /// operation is rescheduled after its failure has expired.
     pub is_outdated: bool,
     pub(crate) has_id: bool,
-    pub(crate) is_last_failure: bool,
+    /// Whether this is the entry `ID_last_failure_0`.
+    pub is_last_failure: bool,
     target_rc: i32,
 }
 

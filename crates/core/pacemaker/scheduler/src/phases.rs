@@ -8,6 +8,7 @@ use transition::Graph;
 use crate::actions::config_changes::{
     check_config_changes, clear_removed_failures, run_deferred_checks,
 };
+use crate::actions::fail_counts::expire_fail_counts;
 use crate::actions::fencing::schedule_fencing_and_shutdowns;
 use crate::actions::probes::schedule_probes;
 use crate::actions::remote::order_remote_connections;
@@ -58,6 +59,7 @@ pub(crate) fn run(
     run_deferred_checks(cluster, orderings);
     let claim_probes = schedule_probes(cluster, orderings);
     clear_removed_failures(cluster, orderings);
+    expire_fail_counts(cluster);
     let ResourceActions { notifications, fallback_ops } =
         schedule_resource_actions(cluster, orderings);
     order_remote_connections(cluster, orderings);

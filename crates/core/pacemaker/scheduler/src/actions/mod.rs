@@ -5,6 +5,7 @@
 
 mod collective;
 pub(crate) mod config_changes;
+pub(crate) mod fail_counts;
 pub(crate) mod fallback_ops;
 pub(crate) mod fencing;
 mod migration;

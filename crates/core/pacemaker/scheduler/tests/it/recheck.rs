@@ -4,8 +4,8 @@ use ha_xml::Document;
 use sched_model::Cluster;
 use scheduler::{Plan, ScoreLogOptions};
 
-use crate::cluster::{TestCluster, entry, view};
-use crate::planned::PLANNED;
+use crate::cluster::{TestCluster, entry, primitive, view};
+use crate::planned::{PLANNED, collective};
 
 /// 2023-11-14 22:13:20 UTC.
 const NOW: i64 = 1_700_000_000;
@@ -48,5 +48,29 @@ fn a_recovery_after_the_failure_timeout_is_followed_by_another_run() {
         let cluster = Cluster::unpack_with_options(&small.parsed(), view(NOW, false)).unwrap();
         let plan = Plan::make(cluster, ScoreLogOptions::default());
         assert_eq!(plan.graph().settings.recheck_by, expected, "{on_fail}");
+    }
+}
+
+/// [SCHED-138]
+#[test]
+fn a_fail_count_expires_without_the_entry_of_its_failure() {
+    let db = primitive("db", &[("failure-timeout", "2000s")], "");
+    let probed = entry("db", "monitor", 7);
+    for resource in [collective("clone", "dbs", &[], &db), db] {
+        for (age_s, history, recheck_by, clearings) in
+            [(1990, "", Some(NOW + 11), 0), (2010, "", None, 1), (2010, &probed, None, 1)]
+        {
+            let small = TestCluster::of(2)
+                .resource(&resource)
+                .history(0, history.to_owned())
+                .attribute(0, "fail-count-db#start_0", "INFINITY")
+                .attribute(0, "last-failure-db#start_0", &(NOW - age_s).to_string())
+                .status(PLANNED);
+            let cluster = Cluster::unpack_with_options(&small.parsed(), view(NOW, false)).unwrap();
+            let plan = Plan::make(cluster, ScoreLogOptions::default());
+            let actions = small.actions();
+            let cleared = actions.iter().filter(|it| it.contains("clear_failcount")).count();
+            assert_eq!((plan.graph().settings.recheck_by, cleared), (recheck_by, clearings));
+        }
     }
 }
