@@ -35,7 +35,7 @@ impl Assigner<'_> {
             self.assign(self.colocations[index].primary, prefer, stop_if_fail);
         }
         for index in self.with_this(rsc) {
-            if !self.needs_unpromoted(index) {
+            if !self.spares_promotion(index) {
                 self.add_dependent_scores(index, rsc);
             }
         }

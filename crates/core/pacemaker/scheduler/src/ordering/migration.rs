@@ -60,16 +60,10 @@ pub(super) fn order_replacing_starts(cluster: &mut Cluster) -> bool {
         && abandoned.into_iter().filter(|rsc| start_after_connection(cluster, *rsc)).count() > 0
 }
 
-/// [MIGRATE-10] Whether `stop` only cleans up the source of a virtual machine that has migrated, and
-/// `action` belongs to the connection to its guest.
-pub(super) fn has_guest_left(cluster: &Cluster, action: ActionIdx, stop: ActionIdx) -> bool {
-    let (action, stop) = (&cluster.actions[action], &cluster.actions[stop]);
-    stop.is(ActionFlags::MIGRATION_ABORT)
-        && cluster.verdict.is_planned
-        && stop
-            .rsc
-            .and_then(|it| cluster.guest_connection(it))
-            .is_some_and(|it| Some(it) == action.rsc)
+/// [MIGRATE-11] Whether `stop` only cleans up the source of a completed migration, so that no
+/// dependent has to stop for it.
+pub(super) fn is_cleanup_of_source(cluster: &Cluster, stop: ActionIdx) -> bool {
+    cluster.verdict.is_planned && cluster.actions[stop].is(ActionFlags::MIGRATION_ABORT)
 }
 
 /// Orders the start that replaces a migration after the target's connection, and returns whether that

@@ -9,7 +9,7 @@ use sched_model::{
 
 use super::demotion::is_already_satisfied;
 use super::flags::action_flags;
-use super::migration::has_guest_left;
+use super::migration::is_cleanup_of_source;
 use super::roles::is_met_in_maintenance;
 use super::{ChangedEnds, Orderer};
 use crate::common::resources::{is_blocked, member_task};
@@ -461,7 +461,7 @@ impl Orderer<'_> {
         let is = |this: &Self, action: ActionIdx, flags| this.cluster.actions[action].is(flags);
         if relation.contains(OrderingFlags::THEN_IMPLIES_FIRST)
             && !is(self, then, OPTIONAL)
-            && !has_guest_left(self.cluster, first, then)
+            && !is_cleanup_of_source(self.cluster, then)
         {
             if may_require && !flags.contains(OPTIONAL) && is(self, first, OPTIONAL) {
                 self.clear_because(first, OPTIONAL, then);

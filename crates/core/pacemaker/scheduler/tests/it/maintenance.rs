@@ -4,6 +4,7 @@ use crate::cluster::{LOST, TestCluster, entry, primitive};
 use crate::guests::with_fencing;
 use crate::orders::is_sequence;
 use crate::planned::{FAR, PLANNED, collective, without_probes};
+use crate::roles::{clone, does};
 use crate::summaries::text;
 
 const SHUT_DOWN: &str = r#"in_ccm="false" crmd="offline" join="down" expected="down""#;
@@ -213,4 +214,27 @@ fn the_dependents_keep_running_until_a_node_has_joined_after_its_maintenance() {
     assert_eq!(["", PLANNED].map(|it| has(&small(it), "app_stop_0")), [true, false]);
     let advice = text(&small(PLANNED), "db").pop().unwrap();
     assert!(advice.contains("Make sure that Pacemaker runs on one"), "{advice}");
+}
+
+/// [SCHED-139]
+#[test]
+fn an_unmanaged_dependent_does_not_attract_the_promotion() {
+    let dbs = clone("dbs", &[("promotable", "true")], &primitive("db", &[], ""));
+    for unmanaged in ["ip", "app"] {
+        let managed = |id| [("is-managed", if id == unmanaged { "false" } else { "true" })];
+        let small = without_probes(2)
+            .resource(&dbs)
+            .primitive("ip", &managed("ip"), "")
+            .primitive("app", &managed("app"), "")
+            .constraint("<rsc_colocation id='a' rsc='ip' with-rsc='dbs' score='INFINITY'/>")
+            .constraint("<rsc_colocation id='b' rsc='app' with-rsc='ip' score='INFINITY'/>")
+            .attribute(0, "master-db", "10")
+            .attribute(1, "master-db", "5")
+            .ran(0, "db", "promote", 0)
+            .ran(1, "db", "start", 0)
+            .ran(1, "ip", "start", 0)
+            .ran(1, "app", "start", 0);
+        assert!(does(&small, "db_demote_0"), "{unmanaged}: {:?}", small.actions());
+        assert!(!does(&small.status(PLANNED), "db_demote_0"), "{unmanaged}");
+    }
 }

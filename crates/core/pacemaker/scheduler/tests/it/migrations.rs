@@ -332,3 +332,19 @@ fn a_half_completed_migration_is_not_explained_as_a_recovery() {
     let expected = "vm is migrating from one to two and will end up on two: location constraint";
     assert!(answer.starts_with(expected), "{answer}");
 }
+
+/// [MIGRATE-11]
+#[test]
+fn the_remaining_stops_on_a_source_restart_no_member_of_the_group() {
+    let members = ["vm", "app"].map(|id| primitive(id, &[MIGRATABLE], "")).concat();
+    let ends = "migrate_source='one' migrate_target='two' interval=";
+    let half = |id, task| entry(id, task, 0).replace("interval=", ends);
+    let mut small = cluster(2).resource(&collective("group", "g", &[], &members));
+    for id in ["vm", "app"] {
+        small = small.history(0, half(id, "migrate_to")).history(1, half(id, "migrate_from"));
+    }
+    assert!(does(&small, "app_stop_0 two"), "{:?}", small.actions());
+    let planned = small.status(PLANNED);
+    assert_sequence(&planned, &["app_stop_0", "vm_stop_0"]);
+    assert!(!does(&planned, "app_stop_0 two"), "{:?}", planned.actions());
+}
