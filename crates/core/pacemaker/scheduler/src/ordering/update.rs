@@ -533,7 +533,9 @@ impl Orderer<'_> {
     /// Applies the ordering within a restart, where `first` is the stop. The stop becomes required
     /// if `then` is required, or if a managed resource cannot start again.
     fn update_restart(&mut self, first: ActionIdx, then: ActionIdx, filter: ActionFlags) {
-        let restarts = filter.contains(OPTIONAL) && !self.cluster.actions[then].is(OPTIONAL);
+        let restarts = filter.contains(OPTIONAL)
+            && !self.cluster.actions[then].is(OPTIONAL)
+            && !is_cleanup_of_source(self.cluster, then);
         let rsc = self.cluster.actions[then].rsc;
         let stops = filter.contains(RUNNABLE)
             && !self.cluster.actions[then].is(RUNNABLE)
