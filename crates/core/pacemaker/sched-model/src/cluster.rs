@@ -125,6 +125,9 @@ pub struct Cluster {
     pub recheck_by: Option<i64>,
     /// The resources whose `failure-timeout` has passed, but whose failures cannot expire yet.
     pub overdue_failures: Vec<RscIdx>,
+    /// [SCHED-139] In an input from the planner: the unmanaged primitives with their nodes. The
+    /// scheduler adds the score that keeps each there, and saves the one that it would have otherwise.
+    pub pins: BTreeMap<(RscIdx, NodeIdx), i32>,
     /// When the result of a date rule changes next.
     pub next_rule_change: crate::rules::NextRuleChange,
     /// The causes of scores and fencing. They are recorded only for an explanation.

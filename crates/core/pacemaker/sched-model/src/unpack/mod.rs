@@ -207,6 +207,7 @@ impl Cluster {
             digest_cache: DigestCache::default(),
             recheck_by: None,
             overdue_failures: Vec::new(),
+            pins: Default::default(),
             next_rule_change,
             messages: Vec::new(),
             reasons,

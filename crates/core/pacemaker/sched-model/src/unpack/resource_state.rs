@@ -505,11 +505,11 @@ impl Cluster {
             }
         }
         if !self[rsc].is(RscFlags::MANAGED) {
-            self.set_cause(|cluster| {
-                let text = "it is active there and unmanaged";
-                Cause::new("unmanaged", text).with_resource_origin(cluster, rsc)
-            });
-            self.add_score(rsc, node, INFINITY);
+            if self.verdict.is_planned && self[rsc].kind() == ResourceKind::Primitive {
+                self.pins.insert((rsc, node), INFINITY);
+            } else {
+                self.pin(rsc, node);
+            }
             let mut at = self[rsc].parent;
             let counts = self[node].online || self.feature_set.has_active_unmanaged_parents();
             while let Some(parent) = at.filter(|_| counts) {
@@ -527,6 +527,15 @@ impl Cluster {
         if let Some(parent) = self[rsc].parent {
             self.add_running(parent, node, false);
         }
+    }
+
+    /// Adds the score that keeps an unmanaged resource on its node.
+    pub fn pin(&mut self, rsc: RscIdx, node: NodeIdx) {
+        self.set_cause(|cluster| {
+            let text = "it is active there and unmanaged";
+            Cause::new("unmanaged", text).with_resource_origin(cluster, rsc)
+        });
+        self.add_score(rsc, node, INFINITY);
     }
 
     /// Adds a resource's priority to its node, and to a guest node's host, for

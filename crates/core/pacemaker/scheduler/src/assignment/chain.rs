@@ -12,7 +12,7 @@ use sched_model::node_table::NodeTable;
 use sched_model::{ResourceKind, RscFlags, RscIdx};
 
 use super::Assigner;
-use super::colocation::ScoreWalk;
+use super::score_walk::ScoreWalk;
 use crate::common::nodes::any_usable;
 use crate::constraints::ColocationIdx;
 
@@ -97,7 +97,9 @@ impl Assigner<'_> {
         let Some(nodes) = tail.add_to(nodes) else { return false };
         walk.nodes = Some(nodes);
         if let Some(exit) = tail.exit {
-            walk.follow(exit, self.colocations[exit].score);
+            let score = self.colocations[exit].score;
+            walk.has_pins = self.continues_with_pins(walk, walk.target.unwrap_or(first), score);
+            walk.follow(exit, score);
             // A cycle can enter the skipped links only through the first, and must end there.
             self.cluster[first].flags.insert(RscFlags::UPDATING_NODES);
             self.walk_colocations(self.colocations[exit].dependent, walk);

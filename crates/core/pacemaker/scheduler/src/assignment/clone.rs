@@ -35,7 +35,7 @@ impl Assigner<'_> {
             self.assign(self.colocations[index].primary, prefer, stop_if_fail);
         }
         for index in self.with_this(rsc) {
-            if !self.spares_promotion(index) {
+            if !self.needs_unpromoted(index) {
                 self.add_dependent_scores(index, rsc);
             }
         }

@@ -9,15 +9,14 @@ use sched_model::node_table::NodeTable;
 use sched_model::{Cluster, NodeIdx, ResourceKind, Role, RscFlags, RscIdx};
 
 use super::Assigner;
+use super::score_walk::{
+    ScoreWalk, VETOED, chain_factor, factor_of, restore_vetoed_nodes, weighted_score,
+};
 use crate::causes::colocation_cause;
 use crate::common::nodes::any_usable;
 use crate::constraints::{Colocation, ColocationIdx};
 use crate::criteria::location::apply_own_location;
 use crate::detail_log::{log_if_violated, log_rollback};
-
-/// Marks a node whose positive score a dependent would have made negative, in a `nonnegative` walk.
-/// The mark becomes a score of 1, so the node stays allowed as a last choice.
-const VETOED: i32 = -INFINITY * 100;
 
 /// The value of a colocation's node attribute for a resource on a node. For a guest, it may be the
 /// value on the guest's host: the assigned one if `assigned` is set, otherwise the current one.
@@ -36,50 +35,6 @@ pub(crate) fn attr_for<'a>(
     cluster.node_attr(node, attr, target, assigned)
 }
 
-/// The state of a walk that adds up the node scores of colocated resources.
-#[derive(Debug, Clone)]
-pub(crate) struct ScoreWalk {
-    /// The scores so far. With `None`, the walk starts from the scores of the first resource.
-    pub(crate) nodes: Option<NodeTable>,
-    /// The resource for which the scores are collected.
-    pub(crate) target: Option<RscIdx>,
-    /// The colocation through which the walk has reached the current resource.
-    pub(crate) colocation: Option<ColocationIdx>,
-    /// The weight of the current resource: the product of `score / INFINITY` along the path.
-    pub(crate) factor: f32,
-    /// A score that is not negative must not become negative.
-    pub(crate) nonnegative: bool,
-    /// The walk goes from dependents to primaries, and not the other way.
-    pub(crate) follows_primaries: bool,
-    /// A resource's scores are discarded if they would leave no usable node.
-    pub(crate) needs_usable_node: bool,
-    /// A later resource in the walk that is known to change the scores. [`Assigner::adds_nothing`]
-    /// skips its search until the walk reaches that resource.
-    pub(crate) next_contributor: Option<RscIdx>,
-}
-
-impl ScoreWalk {
-    /// A walk that starts from a resource's own scores and adds those of its primaries.
-    pub(crate) fn over_primaries() -> Self {
-        Self {
-            nodes: None,
-            target: None,
-            colocation: None,
-            factor: 1.0,
-            nonnegative: false,
-            follows_primaries: true,
-            needs_usable_node: false,
-            next_contributor: None,
-        }
-    }
-
-    /// Moves the walk along a colocation with this score.
-    pub(super) fn follow(&mut self, index: ColocationIdx, score: i32) {
-        self.colocation = Some(index);
-        self.factor = chain_factor(self.factor, score);
-    }
-}
-
 /// The nodes that a colocation treats as the same location.
 enum NodeMatch<'a> {
     Node(NodeIdx),
@@ -92,12 +47,6 @@ enum ColocationEffect {
     Nothing,
     Location,
     Role,
-}
-
-/// The weight of a colocation, from -1 to 1.
-#[expect(clippy::cast_precision_loss, reason = "scores are below 2^24")]
-fn factor_of(score: i32) -> f32 {
-    score as f32 / INFINITY as f32
 }
 
 impl Assigner<'_> {
@@ -269,6 +218,7 @@ impl Assigner<'_> {
         index: Option<ColocationIdx>,
         rsc: RscIdx,
         matching: &NodeMatch<'_>,
+        walk: &ScoreWalk,
     ) -> i32 {
         let checkpoint = self.cluster.score_checkpoint(rsc);
         let original = self.apply_group_locations(index, rsc);
@@ -279,15 +229,17 @@ impl Assigner<'_> {
                     .allowed
                     .get(*node)
                     .filter(|_| self.cluster.is_available(*node));
-                best = entry.map_or(best, |entry| entry.score.max(best));
+                best = entry
+                    .map_or(best, |entry| self.score_in(walk, rsc, *node, entry.score).max(best));
             }
             NodeMatch::Attribute(attr, value) => {
                 for (node, entry) in self.cluster[rsc].allowed.iter() {
-                    if entry.score > best
+                    let score = self.score_in(walk, rsc, node, entry.score);
+                    if score > best
                         && self.cluster.is_available(node)
                         && same_attr_value(*value, self.colocation_attr(node, attr, rsc))
                     {
-                        best = entry.score;
+                        best = score;
                     }
                 }
             }
@@ -347,11 +299,11 @@ impl Assigner<'_> {
         let factor = walk.factor;
         for node in nodes.nodes() {
             let score = if by_node {
-                self.best_matching_score(Some(index), source, &NodeMatch::Node(node))
+                self.best_matching_score(Some(index), source, &NodeMatch::Node(node), walk)
             } else {
                 let value = self.colocation_attr(node, &attribute, target).map(str::to_owned);
                 let matching = NodeMatch::Attribute(&attribute, value.as_deref());
-                self.best_matching_score(Some(index), source, &matching)
+                self.best_matching_score(Some(index), source, &matching, walk)
             };
             if factor < 0.0
                 && score < 0
@@ -449,6 +401,7 @@ impl Assigner<'_> {
             }
             inner.colocation = Some(index);
             inner.factor = chain_factor(walk.factor, score);
+            inner.has_pins = self.continues_with_pins(walk, target, score);
             let other = if walk.follows_primaries { primary } else { dependent };
             self.add_colocated_scores(other, &mut inner);
         }
@@ -470,14 +423,17 @@ impl Assigner<'_> {
             nonnegative: self.cluster[target].kind() == ResourceKind::Clone,
             follows_primaries: false,
             needs_usable_node: true,
+            has_pins: self.begins_with_pins(index, self.is_ranking(target)),
             next_contributor: None,
         };
-        if !self.walk_chain(dependent, &mut walk) {
+        let unpinned = self.scores_without_pins(dependent, target, &walk);
+        if !(walk.has_pins && self.walk_chain(dependent, &mut walk)) {
             let next = self.skip_to_last_member(dependent, &mut walk).unwrap_or(dependent);
             self.walk_colocations(next, &mut walk);
         }
         if let Some(nodes) = walk.nodes {
             self.cluster[target].allowed = nodes;
+            self.save_inherited_pins(target, unpinned);
             self.because_of_colocation(index);
             self.cluster.record_score_changes(target);
         }
@@ -501,6 +457,8 @@ impl Assigner<'_> {
             nonnegative,
             follows_primaries: false,
             needs_usable_node,
+            // Assigned instances are compared for their promotion.
+            has_pins: self.begins_with_pins(index, !self.cluster[target].is(RscFlags::UNASSIGNED)),
             next_contributor: None,
         };
         self.walk_colocations(other, &mut walk);
@@ -551,41 +509,5 @@ pub(crate) fn same_attr_value(one: Option<&str>, two: Option<&str>) -> bool {
         (None, None) => true,
         (Some(one), Some(two)) => one.eq_ignore_ascii_case(two),
         _ => false,
-    }
-}
-
-/// Multiplies a score by a weight and rounds it. A product that is not zero never rounds to zero.
-#[expect(clippy::cast_possible_truncation, reason = "the product is bounded by scores")]
-#[expect(clippy::cast_precision_loss, reason = "scores are below 2^24")]
-fn weighted_score(factor: f32, score: i32) -> i32 {
-    let delta = f64::from(factor * score as f32);
-    let delta = if delta < 0.0 { delta - 0.5 } else { delta + 0.5 } as i32;
-    if delta == 0 && score != 0 {
-        if factor > 0.0 {
-            return 1;
-        } else if factor < 0.0 {
-            return -1;
-        }
-    }
-    delta
-}
-
-/// The weight after a walk has followed one more colocation.
-#[expect(clippy::cast_precision_loss, reason = "scores are below 2^24")]
-fn chain_factor(factor: f32, score: i32) -> f32 {
-    factor * score as f32 / INFINITY as f32
-}
-
-/// Gives the nodes that are marked [`VETOED`] the lowest positive score.
-fn restore_vetoed_nodes(walk: &mut ScoreWalk) {
-    if !walk.nonnegative {
-        return;
-    }
-    if let Some(nodes) = &mut walk.nodes {
-        for (_, entry) in nodes.iter_mut() {
-            if entry.score == VETOED {
-                entry.score = 1;
-            }
-        }
     }
 }

@@ -4,7 +4,7 @@ use pcmk_types::score::{INFINITY, add_scores};
 use sched_model::{NodeIdx, RscFlags, RscIdx};
 
 use super::Assigner;
-use super::colocation::ScoreWalk;
+use super::score_walk::ScoreWalk;
 use crate::common::resources::is_colocated_group;
 use crate::constraints::ColocationIdx;
 

@@ -9,7 +9,7 @@ use pcmk_types::score::INFINITY;
 use sched_model::{RscFlags, RscIdx};
 
 use super::Assigner;
-use super::colocation::ScoreWalk;
+use super::score_walk::ScoreWalk;
 use crate::common::resources::is_colocated_group;
 
 /// The precomputed sums for the group that is being assigned.

@@ -131,7 +131,7 @@ impl Assigner<'_> {
         let is_assigned = !self.cluster[rsc].is(RscFlags::UNASSIGNED);
         for index in self.with_this(rsc) {
             if self.has_influence(index, Some(rsc))
-                && !(is_assigned && self.spares_promotion(index))
+                && !(is_assigned && self.needs_unpromoted(index))
             {
                 let other = self.colocations[index].dependent;
                 table = self.add_scores_to_table(table, rsc, other, index, true, false);

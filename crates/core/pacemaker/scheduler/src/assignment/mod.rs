@@ -16,9 +16,11 @@ mod instances;
 pub(crate) mod interleave;
 mod later_members;
 mod neutral;
+mod pins;
 pub(crate) mod primitive;
 mod promotable;
 mod role_colocations;
+mod score_walk;
 mod utilization;
 mod walks;
 
@@ -32,8 +34,8 @@ use sched_model::sort::merge_sort;
 use sched_model::{Cluster, NodeIdx, ResourceKind, RscFlags, RscIdx};
 
 use self::chain::ChainSums;
-use self::colocation::ScoreWalk;
 use self::group_tail::GroupTail;
+use self::score_walk::ScoreWalk;
 use self::walks::WalkBudget;
 use crate::common::nodes::compare_nodes;
 use crate::constraints::{

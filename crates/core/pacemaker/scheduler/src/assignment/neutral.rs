@@ -7,7 +7,7 @@ use sched_model::node_table::NodeTable;
 use sched_model::{NodeIdx, ResourceKind, RscIdx};
 
 use super::Assigner;
-use super::colocation::ScoreWalk;
+use super::score_walk::ScoreWalk;
 
 impl Assigner<'_> {
     /// Whether `source` and all its dependents would leave the walk's scores unchanged.

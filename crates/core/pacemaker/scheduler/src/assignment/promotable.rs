@@ -4,14 +4,13 @@
 //! `sort_index` then adds the clone's score on that node, and the best instances are promoted.
 
 use std::cmp::Ordering;
-use std::collections::BTreeSet;
 
 use pcmk_types::key::clone_strip;
 use pcmk_types::score::{INFINITY, add_scores};
 use sched_model::resource::VariantData;
 use sched_model::role::NoQuorumPolicy;
 use sched_model::sort::merge_sort;
-use sched_model::{LocationKind, NodeIdx, ResourceKind, Role, RscFlags, RscIdx};
+use sched_model::{LocationKind, NodeIdx, Role, RscFlags, RscIdx};
 
 use super::Assigner;
 use super::colocation::same_attr_value;
@@ -129,42 +128,6 @@ impl Assigner<'_> {
     /// instances for promotion, so such a dependent would attract the role that it must avoid.
     pub(super) fn needs_unpromoted(&self, index: ColocationIdx) -> bool {
         self.cluster.verdict.is_planned && self.colocations[index].primary_role == Role::Unpromoted
-    }
-
-    /// Whether the scores of a colocation's dependent are left out of the ranking for promotion.
-    pub(super) fn spares_promotion(&self, index: ColocationIdx) -> bool {
-        self.needs_unpromoted(index) || self.is_pinned_beside_unpromoted(index)
-    }
-
-    /// [SCHED-139] Whether a colocation without a role passes on the score that keeps an unmanaged
-    /// resource on a node whose instance is not promoted.
-    fn is_pinned_beside_unpromoted(&self, index: ColocationIdx) -> bool {
-        let Colocation { dependent, primary, primary_role, .. } = self.colocations[index];
-        let cluster = &*self.cluster;
-        let applies = cluster.verdict.is_planned
-            && primary_role != Role::Promoted
-            && cluster[primary].is(RscFlags::PROMOTABLE);
-        let is_promoted_on = |node: &NodeIdx| {
-            cluster[primary].children.iter().any(|instance| {
-                cluster.state(*instance, true) == Role::Promoted
-                    && cluster[*instance].running_on.contains(node)
-            })
-        };
-        let is_pinned = |rsc: &RscIdx| {
-            cluster[*rsc].kind() == ResourceKind::Primitive
-                && !cluster[*rsc].is(RscFlags::MANAGED)
-                && !cluster[*rsc].running_on.iter().all(is_promoted_on)
-        };
-        let (mut seen, mut worklist) = (BTreeSet::from([primary, dependent]), vec![dependent]);
-        while let Some(rsc) = worklist.pop().filter(|_| applies) {
-            let is_group = cluster[rsc].kind() == ResourceKind::Group;
-            if is_pinned(&rsc) || is_group && cluster[rsc].children.iter().any(is_pinned) {
-                return true;
-            }
-            let next = self.with_this(rsc).into_iter().map(|it| self.colocations[it].dependent);
-            worklist.extend(next.filter(|it| seen.insert(*it)));
-        }
-        false
     }
 
     /// [SCHED-95] Saves the instances' scores, if a resource must run with the unpromoted role.

@@ -9,7 +9,7 @@
 use sched_model::RscIdx;
 
 use super::Assigner;
-use super::colocation::ScoreWalk;
+use super::score_walk::ScoreWalk;
 
 /// The budget of a plan: repeated visits, each multiplied by the number of nodes.
 const PLAN_BUDGET: usize = 8_000_000;

@@ -5,7 +5,7 @@ pub(crate) mod location;
 mod shutdown_lock;
 
 use pcmk_types::Task;
-use pcmk_types::score::INFINITY;
+use pcmk_types::score::{INFINITY, add_scores};
 use sched_model::failcount::FailCountOptions;
 use sched_model::role::Discovery;
 use sched_model::{Cluster, NodeIdx, RscFlags, RscIdx};
@@ -44,6 +44,7 @@ impl NodeCriteria<'_> {
         for rsc in self.cluster.top_level.clone() {
             self.apply_stickiness(rsc);
         }
+        self.apply_pins();
         for node in self.cluster.node_order.clone() {
             let has_failures = self.cluster.has_failures(node)
                 || self.cluster.failed_ops.iter().any(|it| it.node == self.cluster[node].name);
@@ -92,6 +93,18 @@ impl NodeCriteria<'_> {
         }
         self.cluster.set_cause(|cluster| causes::stickiness(cluster, rsc, stickiness));
         self.cluster.add_score(rsc, node, stickiness);
+    }
+
+    /// [SCHED-139] Keeps the unmanaged primitives on their nodes, and saves the scores that they
+    /// would have there if they were managed.
+    fn apply_pins(&mut self) {
+        for (rsc, node) in Vec::from_iter(self.cluster.pins.keys().copied()) {
+            let resource = &self.cluster[rsc];
+            let score = resource.allowed.get(node).map_or(0, |entry| entry.score);
+            let stickiness = if resource.running_on == [node] { resource.stickiness } else { 0 };
+            self.cluster.pins.insert((rsc, node), add_scores(score, stickiness.max(0)));
+            self.cluster.pin(rsc, node);
+        }
     }
 
     /// Bans a resource from a node where it has reached its threshold, unless its failures are

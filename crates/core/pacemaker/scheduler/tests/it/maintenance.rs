@@ -238,3 +238,54 @@ fn an_unmanaged_dependent_does_not_attract_the_promotion() {
         assert!(!does(&small.status(PLANNED), "db_demote_0"), "{unmanaged}");
     }
 }
+
+/// [SCHED-139]
+#[test]
+fn an_unmanaged_dependent_binds_only_a_mandatory_primary() {
+    for (score, moves) in [("50", false), ("INFINITY", true)] {
+        let small = without_probes(2)
+            .primitive("db", &[], "")
+            .primitive("app", &[("is-managed", "false")], "")
+            .constraint(&format!(
+                "<rsc_colocation id='c' rsc='app' with-rsc='db' score='{score}'/>"
+            ))
+            .constraint("<rsc_location id='l' rsc='db' node='one' score='10'/>")
+            .ran(0, "db", "start", 0)
+            .ran(1, "app", "start", 0);
+        assert!(does(&small, "db_start_0 two"), "{score}");
+        assert_eq!(does(&small.status(PLANNED), "db_start_0 two"), moves, "{score}");
+    }
+}
+
+/// [SCHED-139]
+#[test]
+fn an_unmanaged_dependent_keeps_its_stickiness_for_the_promotion() {
+    let small = without_probes(2)
+        .resource(&clone("dbs", &[("promotable", "true")], &primitive("db", &[], "")))
+        .primitive("app", &[("is-managed", "false"), ("resource-stickiness", "100")], "")
+        .constraint("<rsc_colocation id='c' rsc='app' with-rsc='dbs' score='INFINITY'/>")
+        .attribute(0, "master-db", "5")
+        .attribute(1, "master-db", "10")
+        .ran(0, "db", "promote", 0)
+        .ran(1, "db", "start", 0)
+        .ran(0, "app", "start", 0)
+        .status(PLANNED);
+    assert!(!does(&small, "db_demote_0"), "{:?}", small.actions());
+}
+
+/// [SCHED-139]
+#[test]
+fn a_primary_does_not_pass_the_score_of_an_unmanaged_dependent_to_its_optional_primary() {
+    let small = without_probes(2)
+        .primitive("ip", &[("priority", "10")], "")
+        .primitive("db", &[], "")
+        .primitive("app", &[("is-managed", "false")], "")
+        .constraint("<rsc_colocation id='a' rsc='ip' with-rsc='db' score='50'/>")
+        .constraint("<rsc_colocation id='b' rsc='app' with-rsc='ip' score='INFINITY'/>")
+        .constraint("<rsc_location id='l' rsc='db' node='one' score='10'/>")
+        .ran(0, "db", "start", 0)
+        .ran(1, "ip", "start", 0)
+        .ran(1, "app", "start", 0);
+    assert!(does(&small, "db_stop_0"));
+    assert!(!does(&small.status(PLANNED), "_stop_0"));
+}
