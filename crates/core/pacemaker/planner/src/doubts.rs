@@ -9,7 +9,7 @@ use sched_model::UnpackOptions;
 
 use crate::absences::{self, Absence};
 use crate::corrections::is_shutting_down;
-use crate::late_arrivals::{PendingMigration, pending_migrations};
+use crate::late_arrivals::{PendingMigration, pending_arrivals, pending_migrations};
 use crate::notable::Notable;
 use crate::reach::{Constraints, Permitted};
 use crate::remotes::Remotes;
@@ -26,6 +26,7 @@ pub struct Doubts {
     /// For each guest node, the resource that contains it.
     containers: BTreeMap<String, String>,
     migrating: Vec<PendingMigration>,
+    arriving: Vec<(String, String)>,
 }
 
 impl Doubts {
@@ -71,6 +72,7 @@ impl Doubts {
             absences,
             containers: guests::containers(cib.root()),
             migrating,
+            arriving: pending_arrivals(cib.root(), notable),
         }
     }
 
@@ -103,6 +105,11 @@ impl Doubts {
     /// The migrations that earlier transitions have begun, and that have no result yet.
     pub fn pending_migrations(&self) -> &[PendingMigration] {
         &self.migrating
+    }
+
+    /// The resources with a pending `migrate_from` of an earlier transition, and their targets.
+    pub fn pending_arrivals(&self) -> &[(String, String)] {
+        &self.arriving
     }
 
     /// The actions that must wait.

@@ -59,6 +59,20 @@ pub(crate) fn pending_migrations(cib: NodeRef<'_>, notable: &Notable) -> Vec<Pen
     notable.histories(cib).filter_map(PendingMigration::of).collect()
 }
 
+/// [CTRL-80] The resources whose `migrate_from` is pending on a node that will report its result,
+/// each with the name of that node.
+pub(crate) fn pending_arrivals(cib: NodeRef<'_>, notable: &Notable) -> Vec<(String, String)> {
+    let targets = nodes(cib).filter(|it| it.is_member() && has_joined(*it) && !it.is_remote());
+    let arrivals = targets.flat_map(|node| {
+        let arriving = notable.on(node).filter(|history| {
+            let is_arriving = |it: Entry<'_>| it.task() == Task::MigrateFrom && it.is_pending();
+            !history.is_connection() && history.last_action().is_some_and(is_arriving)
+        });
+        arriving.map(move |history| (history.id().to_owned(), node.name().to_owned()))
+    });
+    arrivals.collect()
+}
+
 /// The holds for the resources that may still be migrating from a node that has yet to be fenced, or
 /// may have arrived on a remote node that cannot be probed.
 pub(crate) fn holds(cib: NodeRef<'_>, notable: &Notable, doubts: &Doubts) -> Vec<Hold> {
@@ -191,6 +205,22 @@ pub(crate) mod tests {
         assert!(!prepare(MEMBER, Some((PENDING, 5)), 4).has_claims, "the source is migrating");
         assert!(!prepare(MEMBER, Some((DONE, 8)), 4).has_claims, "the migration continues");
         assert!(!prepare(MEMBER, None, 3).has_claims, "the mark predates the stop");
+    }
+
+    /// [CTRL-80]
+    #[test]
+    fn an_arrival_is_awaited_while_its_node_can_report_it() {
+        for (state, result, count) in [(MEMBER, PENDING, 1), (MEMBER, DONE, 0), ("", PENDING, 0)] {
+            let cib = format!(
+                "<cib><configuration/><status><node_state id='2' uname='n2' {state}><lrm>\
+                 <lrm_resources><lrm_resource id='vm'><lrm_rsc_op id='vm_last_0' operation='stop' \
+                 call-id='4' op-status='0' rc-code='0'/><lrm_rsc_op id='vm_migrate_from_0' \
+                 operation='migrate_from' {result}/></lrm_resource></lrm_resources></lrm>\
+                 </node_state></status></cib>"
+            );
+            let doubts = Doubts::of(&Document::parse(cib.as_bytes()).unwrap());
+            assert_eq!(doubts.pending_arrivals().len(), count, "{state} {result}");
+        }
     }
 
     #[test]

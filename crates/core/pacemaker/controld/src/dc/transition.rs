@@ -384,6 +384,9 @@ impl Transition {
                 let text = format!("Waiting for the migration of {rsc} from {source} to {target}");
                 rt.log(Level::Notice, text);
             }
+            for (rsc, target) in self.doubts.pending_arrivals() {
+                rt.log(Level::Notice, format!("Waiting for the migration of {rsc} to {target}"));
+            }
         }
         self.log_refusals(rt);
         let (next, reason) = self.execution()?.next_step();

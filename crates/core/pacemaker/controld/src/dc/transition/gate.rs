@@ -309,6 +309,10 @@ impl<'a> Gate<'a> {
             let mut all = execution.actions().map(|(_, it)| it);
             all.any(|it| it.header.operation == Task::Stonith && target(it) == node)
         };
+        let mut arriving = self.doubts.pending_arrivals().iter();
+        if arriving.any(|(rsc, _)| action.resource.as_ref().is_some_and(|it| *it.id == **rsc)) {
+            return true;
+        }
         self.doubts.pending_migrations().iter().any(|migration| match &action.resource {
             Some(resource) => {
                 migration.source_state == Source::Reporting && *resource.id == *migration.rsc
