@@ -1,6 +1,7 @@
 //! Describes the state of a resource before the transition.
 
 use pcmk_types::Task;
+use sched_model::reasons::Cause;
 use sched_model::{NodeIdx, Role, RscFlags, RscIdx};
 
 use crate::common::resources::replicas;
@@ -44,7 +45,20 @@ impl Plan {
 
     /// Whether a node is offline, or is connected through a host that is.
     fn is_out_of_reach(&self, node: NodeIdx) -> bool {
-        let host = self[node].connection.and_then(|it| self.current_node(it));
-        !self[node].online || host.is_some_and(|it| !self[it].online)
+        !self[node].online || self.lost_host(node).is_some()
+    }
+
+    /// The offline node that has held the connection to a remote node.
+    fn lost_host(&self, node: NodeIdx) -> Option<NodeIdx> {
+        self[self[node].connection?].running_on.iter().copied().find(|it| !self[*it].online)
+    }
+
+    /// The cause, if nothing monitors the resources on a remote node because its host is lost.
+    pub(super) fn unmonitored_cause(&self, node: NodeIdx) -> Option<Cause> {
+        let host = self.lost_host(node)?;
+        let (name, host_name) = (&self[node].name, &self[host].name);
+        let text = format!("the connection to {name} was on the lost node {host_name}");
+        let cause = Cause::new("fencing", text).with_node_origin(self, host);
+        Some(cause.with_remedy(format!("Run `systole why {host_name}`.")))
     }
 }

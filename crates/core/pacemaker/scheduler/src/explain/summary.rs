@@ -362,6 +362,9 @@ impl Plan {
         if let Some((outcome, cause)) = self.unfinished_change(rsc, on) {
             return Verdict::new(outcome, cause);
         }
+        if let Some(cause) = self.unmonitored_cause(on) {
+            return Verdict::new("is in an unknown state until that node is reconnected", cause);
+        }
         if resource.is(RscFlags::RELOAD) {
             return Verdict::new("will be reloaded", changed());
         }

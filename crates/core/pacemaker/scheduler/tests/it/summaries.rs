@@ -552,6 +552,15 @@ fn the_state_on_a_remote_node_is_unknown_once_its_host_is_lost() {
     );
     let small = web(3).fencing().resource(DEVICE).resource(FAR).status(&far);
     let small = small.history(2, connection("far", "start", 0));
+    let small = small.constraint("<rsc_location id='l' rsc='web' node='far' score='9'/>");
     assert!(text(&small, "web")[0].starts_with("web is running on far"));
-    assert!(text(&small.state(2, LOST), "web")[0].starts_with("web was running on far"));
+    let lost = text(&small.state(2, LOST), "web");
+    assert_eq!(
+        [&lost[0], &lost[lost.len() - 1]],
+        [
+            "web was running on far and is in an unknown state until that node is reconnected: the \
+             connection to far was on the lost node three.",
+            "Run `systole why three`."
+        ]
+    );
 }
