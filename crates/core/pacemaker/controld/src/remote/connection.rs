@@ -278,7 +278,8 @@ impl Connection {
                 let reason = Some("Remote connection inactive");
                 self.report(call, ocf::NOT_RUNNING, ExecStatus::Done, reason);
             }
-            // Only the node can still report a takeover. The new host announces one before its result.
+            // A new host has announced its takeover before this stop is requested. An older one does
+            // not announce it, so the remote executor's notice is awaited while it can arrive.
             Task::Stop if self.migration == Migration::Expected && self.is_connected => {
                 let deadline = now + timeout / 2;
                 self.running = Some(Running { queued, wait: Wait::Migration, deadline, expiry });

@@ -52,7 +52,8 @@ impl Diagnosis {
                 Some(format!("{} on {}", action.task, self.plan[action.node?].name))
             });
             let steps = Vec::from_iter(steps).join(", ");
-            let text = format!("In {wait}, a rule's date or a timeout changes this: {steps}.");
+            let text =
+                format!("In {wait}, a rule's date or a timeout is reached, which causes: {steps}.");
             (id.to_owned(), text)
         };
         by_resource.into_iter().map(note).collect()

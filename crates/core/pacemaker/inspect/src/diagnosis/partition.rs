@@ -77,6 +77,9 @@ impl Diagnosis {
     /// Whether a node may run resources that the status does not show.
     pub(crate) fn is_unknown(&self, node: NodeIdx) -> bool {
         let (plan, details) = (&self.plan, &self.plan[node]);
+        if details.online && self.without_host(node).is_some() {
+            return true;
+        }
         if details.online && !details.pending || plan.verdict.idle_nodes.contains(&*details.name) {
             return false;
         }

@@ -137,6 +137,7 @@ impl Diagnosis {
             .unjoined(node)
             .or_else(|| self.blocked_shutdown(node))
             .or_else(|| plan.unavailability(node))
+            .or_else(|| self.without_host(node))
             .or(unhealthy)
             .unwrap_or_else(online);
         let active: Vec<&str> = plan[node].running.iter().map(|rsc| &*plan[*rsc].id).collect();
@@ -160,6 +161,13 @@ impl Diagnosis {
         let causes =
             std::iter::once(cause).chain(unclean.map(|cause| Cause::clone(cause))).collect();
         Summary { answer: format!("{decision}."), decision, details: vec![runs], next_step, causes }
+    }
+
+    /// The state of a remote node that the scheduler takes for online, although its host is lost.
+    pub(super) fn without_host(&self, node: NodeIdx) -> Option<Cause> {
+        let cause = self.plan.unmonitored_cause(node)?;
+        let text = format!("{} is in an unknown state: {}", self.plan[node].name, cause.text);
+        Some(Cause { text, ..cause })
     }
 
     /// A node's health, if it is red or keeps resources off the node.

@@ -97,9 +97,7 @@ impl Assigner<'_> {
         let Some(nodes) = tail.add_to(nodes) else { return false };
         walk.nodes = Some(nodes);
         if let Some(exit) = tail.exit {
-            let score = self.colocations[exit].score;
-            walk.has_pins = self.continues_with_pins(walk, walk.target.unwrap_or(first), score);
-            walk.follow(exit, score);
+            walk.follow(exit, self.colocations[exit].score);
             // A cycle can enter the skipped links only through the first, and must end there.
             self.cluster[first].flags.insert(RscFlags::UPDATING_NODES);
             self.walk_colocations(self.colocations[exit].dependent, walk);

@@ -1,7 +1,8 @@
 //! [SCHED-139] Decides where the score that keeps an unmanaged resource on its node counts.
 //!
-//! That score of `INFINITY`, the *pin*, binds the resources whose placement could break a mandatory
-//! colocation of the unmanaged one. All others get the score that it would have if it were managed.
+//! That score of `INFINITY`, the *pin*, passes through mandatory colocations. An optional primary,
+//! and the promotion of a clone that is a primary in any role, get the score that the resource would
+//! have if it were managed.
 
 use pcmk_types::score::INFINITY;
 use sched_model::node_table::NodeTable;
@@ -19,19 +20,6 @@ impl Assigner<'_> {
         self.cluster.pins.is_empty()
             || colocation.score.abs() >= INFINITY
                 && (!is_ranking || colocation.primary_role == Role::Promoted)
-    }
-
-    /// Whether pins still count after a walk has followed a colocation with this score. What a
-    /// dependent must avoid does not bind its opponent, nor a clone, which has other instances.
-    pub(super) fn continues_with_pins(&self, walk: &ScoreWalk, target: RscIdx, score: i32) -> bool {
-        let binds_avoidance = || {
-            let top = &self.cluster[self.cluster.uber_parent(target)];
-            walk.factor > 0.0 && top.kind() != ResourceKind::Clone
-        };
-        walk.has_pins
-            && (walk.follows_primaries
-                || score >= INFINITY
-                || score <= -INFINITY && binds_avoidance())
     }
 
     /// Whether the scores of a resource rank instances for promotion.

@@ -54,6 +54,12 @@ impl ScoreWalk {
     pub(super) fn follow(&mut self, index: ColocationIdx, score: i32) {
         self.colocation = Some(index);
         self.factor = chain_factor(self.factor, score);
+        self.has_pins = self.keeps_pins(score);
+    }
+
+    /// [SCHED-139] Whether pins still count after a colocation with this score.
+    pub(super) fn keeps_pins(&self, score: i32) -> bool {
+        self.has_pins && (self.follows_primaries || score.abs() >= INFINITY)
     }
 }
 

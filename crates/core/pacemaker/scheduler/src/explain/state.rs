@@ -54,7 +54,7 @@ impl Plan {
     }
 
     /// The cause, if nothing monitors the resources on a remote node because its host is lost.
-    pub(super) fn unmonitored_cause(&self, node: NodeIdx) -> Option<Cause> {
+    pub fn unmonitored_cause(&self, node: NodeIdx) -> Option<Cause> {
         let host = self.lost_host(node)?;
         let (name, host_name) = (&self[node].name, &self[host].name);
         let text = format!("the connection to {name} was on the lost node {host_name}");

@@ -2,7 +2,7 @@
 
 use pcmk_types::Task;
 use sansio::mutant;
-use sched_model::{ActionFlags, ActionIdx, Cluster, OrderingFlags, RscIdx};
+use sched_model::{ActionFlags, ActionIdx, Cluster, NodeIdx, OrderingFlags, RscIdx};
 
 use crate::common::graph_filter::{belongs_in_graph, has_loop};
 
@@ -63,7 +63,12 @@ pub(super) fn order_replacing_starts(cluster: &mut Cluster) -> bool {
 /// [MIGRATE-11] Whether `stop` only cleans up the source of a completed migration, so that no
 /// dependent has to stop for it.
 pub(super) fn is_cleanup_of_source(cluster: &Cluster, stop: ActionIdx) -> bool {
-    cluster.verdict.is_planned && cluster.actions[stop].is(ActionFlags::MIGRATION_ABORT)
+    let stop = &cluster.actions[stop];
+    // The stop after a failed `migrate_to` has the flag too, but ends an active resource.
+    let has_left = |(rsc, node): (RscIdx, NodeIdx)| !cluster[rsc].running_on.contains(&node);
+    cluster.verdict.is_planned
+        && stop.is(ActionFlags::MIGRATION_ABORT)
+        && stop.rsc.zip(stop.node).is_some_and(has_left)
 }
 
 /// Orders the start that replaces a migration after the target's connection, and returns whether that

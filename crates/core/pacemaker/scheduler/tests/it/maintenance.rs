@@ -289,3 +289,24 @@ fn a_primary_does_not_pass_the_score_of_an_unmanaged_dependent_to_its_optional_p
     assert!(does(&small, "db_stop_0"));
     assert!(!does(&small.status(PLANNED), "_stop_0"));
 }
+
+/// [SCHED-139]
+#[test]
+fn the_promotion_avoids_an_unmanaged_opponent_of_its_dependent() {
+    let small = without_probes(2)
+        .resource(&clone("dbs", &[("promotable", "true")], &primitive("db", &[], "")))
+        .primitive("ip", &[], "")
+        .primitive("app", &[("is-managed", "false")], "")
+        .constraint(
+            "<rsc_colocation id='a' rsc='ip' with-rsc='dbs' with-rsc-role='Promoted' \
+             score='INFINITY'/><rsc_colocation id='b' rsc='app' with-rsc='ip' score='-INFINITY'/>",
+        )
+        .attribute(0, "master-db", "5")
+        .attribute(1, "master-db", "10")
+        .ran(0, "db", "promote", 0)
+        .ran(0, "ip", "start", 0)
+        .ran(1, "db", "start", 0)
+        .ran(1, "app", "start", 0)
+        .status(PLANNED);
+    assert!(!does(&small, "ip_start_0"), "{:?}", small.actions());
+}

@@ -348,3 +348,17 @@ fn the_remaining_stops_on_a_source_restart_no_member_of_the_group() {
     assert_sequence(&planned, &["app_stop_0", "vm_stop_0"]);
     assert!(!does(&planned, "app_stop_0 two"), "{:?}", planned.actions());
 }
+
+/// [MIGRATE-11]
+#[test]
+fn an_unmanaged_member_blocks_the_stop_after_a_failed_migration() {
+    let unmanaged = primitive("app", &[("is-managed", "false")], "");
+    let members = primitive("vm", &[MIGRATABLE], "") + &unmanaged;
+    let ends = "migrate_source='one' migrate_target='two' interval=";
+    let small = cluster(2)
+        .resource(&collective("group", "g", &[], &members))
+        .history(0, entry("vm", "migrate_to", 1).replace("interval=", ends))
+        .ran(0, "app", "start", 0)
+        .status(PLANNED);
+    assert!(!does(&small, "vm_stop_0"), "{:?}", small.actions());
+}

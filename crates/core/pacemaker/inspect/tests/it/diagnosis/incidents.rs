@@ -460,7 +460,10 @@ fn the_end_of_a_timed_ban_is_predicted() {
     let cib = Staged::running(&group(""), &(location("g", "n1", "50") + &bans)).0;
     assert_says(
         &text(&diagnose(&cib).with_expiries(&cib, options_for(&cib)), "g"),
-        &["In 2m, a rule's date or a timeout changes this: stop on n2, start on n1.", "[fs app]"],
+        &[
+            "In 2m, a rule's date or a timeout is reached, which causes: stop on n2, start on n1.",
+            "[fs app]",
+        ],
         &[],
     );
 }
