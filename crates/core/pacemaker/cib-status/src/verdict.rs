@@ -89,7 +89,7 @@ impl Held {
 
 impl Hold {
     /// The holds on the starts and promotions of resources that may be active on a node.
-    pub fn for_active(resources: Selection, node: &str, reason: &str, remedy: &str) -> [Self; 2] {
+    pub fn for_active(resources: &Selection, node: &str, reason: &str, remedy: &str) -> [Self; 2] {
         [Held::Start, Held::Promotion].map(|held| Self {
             held,
             resources: resources.clone(),

@@ -28,7 +28,7 @@ pub(crate) fn holds(cib: NodeRef<'_>, notable: &Notable) -> Vec<Hold> {
             continue;
         }
         holds.extend(Hold::for_active(
-            Selection::Only(resources),
+            &Selection::Only(resources),
             node,
             &format!(
                 "it may be running on the remote node {node}, which was lost during its probe"

@@ -152,12 +152,15 @@ pub(crate) fn drop_unfinished_on_source(input: &mut Document) {
     }
 }
 
-/// [PLAN-11] Presents a lost source's pending `migrate_to` as a pending start there, once its
+/// [PLAN-11] Presents a lost source's pending or failed `migrate_to` as a start there, once its
 /// target has stopped the resource. Every graph would repeat that stop until the source is fenced.
 pub(crate) fn suspend_until_fencing(input: &mut Document) {
     let pending = entries(input, &Task::MigrateTo).filter(|(source, migrate_to)| {
         let stop = on_target(input.root(), *source, *migrate_to).and_then(History::last_action);
-        migrate_to.is_pending()
+        let is_last = source.last_action().is_some_and(|it| it.0.id() == migrate_to.0.id());
+        let has_failed = !migrate_to.is_success_of(&Task::MigrateTo)
+            && (is_last || source.last_action().is_some_and(Entry::is_pending));
+        (migrate_to.is_pending() || has_failed)
             && source.node().is_some_and(is_lost)
             && stop
                 .is_some_and(|stop| stop.is_success_of(&Task::Stop) && follows(stop, *migrate_to))
@@ -279,6 +282,25 @@ pub(crate) mod tests {
                           migrate_target='n2' rc-code='0' op-status='0' last-rc-change='7'/>";
     const ARRIVES: &str = "<lrm_rsc_op id='vm_migrate_from_0' operation='migrate_from' \
                            op-status='-1' migrate_source='n1' migrate_target='n2' on_node='n2'/>";
+
+    /// [PLAN-11]
+    #[test]
+    fn the_target_of_a_lost_sources_failed_migration_is_stopped_once() {
+        for (rc, stopped_s, is_suspended) in [(1, 9, true), (1, 5, false), (0, 9, false)] {
+            let migrate_to = LEAVES.replace("rc-code='0'", &format!("rc-code='{rc}'"));
+            let cib = format!(
+                "<cib><status><node_state uname='n1' in_ccm='0' expected='member'><lrm>\
+                 <lrm_resources><lrm_resource id='vm'>{migrate_to}</lrm_resource></lrm_resources>\
+                 </lrm></node_state><node_state uname='n2' in_ccm='5'><lrm><lrm_resources>\
+                 <lrm_resource id='vm'><lrm_rsc_op id='vm_last_0' operation='stop' call-id='4' \
+                 rc-code='0' op-status='0' last-rc-change='{stopped_s}'/></lrm_resource>\
+                 </lrm_resources></lrm></node_state></status></cib>"
+            );
+            let mut cib = Document::parse(cib.as_bytes()).expect("XML");
+            suspend_until_fencing(&mut cib);
+            assert_eq!(entries(&cib, &Task::Start).count() == 1, is_suspended, "{rc} {stopped_s}");
+        }
+    }
 
     /// The nodes on which the input has a pending start, given the histories of both ends.
     fn started(is_here: bool, source: &str, target: &str) -> Vec<String> {

@@ -78,7 +78,7 @@ impl Remotes {
         for (node, Hostless { suspects, unprobed }) in &self.hostless {
             if !unprobed.is_empty() {
                 holds.extend(Hold::for_active(
-                    Selection::Only(unprobed.clone()),
+                    &Selection::Only(unprobed.clone()),
                     node,
                     &format!(
                         "it may be running on the remote node {node}, which was disconnected \
@@ -110,7 +110,7 @@ impl Remotes {
             holds.push(Hold::for_fencing(node, "the DC is shutting down", remedy));
             let reason =
                 format!("it may be running on the remote node {node}, which was never probed");
-            holds.extend(Hold::for_active(hostless.suspects.clone(), node, &reason, remedy));
+            holds.extend(Hold::for_active(&hostless.suspects, node, &reason, remedy));
         }
         holds
     }

@@ -24,7 +24,7 @@ pub(crate) fn holds(
         let mut allowed = constraints.allowed_on(guest);
         allowed.remove(machine);
         holds.extend(Hold::for_active(
-            Selection::Only(allowed),
+            &Selection::Only(allowed),
             guest,
             &format!("it may be running in {guest}, which was never probed and cannot be stopped"),
             &format!("Stop {machine} by hand, then run `crm_resource --cleanup -r {machine}`."),

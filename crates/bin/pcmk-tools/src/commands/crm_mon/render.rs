@@ -66,12 +66,7 @@ pub(super) fn render(
     let instances = cluster.count_instances();
     let (mut cluster, bans) = apply_constraints(cluster, settings.sections);
     status::include_offline_members(&mut cluster);
-    let mut fencing = snapshot.fence_history;
-    let is_reduced =
-        settings.format == Format::Console && !settings.sections.contains(Sections::FENCING);
-    if let Some(Ok(history)) = fencing.as_mut().filter(|_| is_reduced) {
-        reduce_fencing(history);
-    }
+    let fencing = snapshot.fence_history.map(|reply| reply.map(|it| shown_fencing(settings, it)));
     let report = StatusReport {
         sections: settings.sections,
         filter: resources::status_filter(
@@ -111,6 +106,14 @@ pub(super) fn render(
             Rendered::Text(text)
         }
     })
+}
+
+/// The console shows the whole fencing history only on request.
+fn shown_fencing(settings: &Settings, mut history: Vec<FenceEvent>) -> Vec<FenceEvent> {
+    if settings.format == Format::Console && !settings.sections.contains(Sections::FENCING) {
+        reduce_fencing(&mut history);
+    }
+    history
 }
 
 /// Applies the constraints and tickets if a section needs them, and returns the bans. That also

@@ -433,7 +433,7 @@ impl Assigner<'_> {
         }
         if let Some(nodes) = walk.nodes {
             self.cluster[target].allowed = nodes;
-            self.save_inherited_pins(target, unpinned);
+            self.save_inherited_pins(target, unpinned.as_ref());
             self.because_of_colocation(index);
             self.cluster.record_score_changes(target);
         }

@@ -53,8 +53,8 @@ impl Assigner<'_> {
     }
 
     /// Records each score of `INFINITY` that a resource has from the pin of a dependent.
-    pub(super) fn save_inherited_pins(&mut self, rsc: RscIdx, unpinned: Option<NodeTable>) {
-        for (node, entry) in unpinned.iter().flat_map(NodeTable::iter) {
+    pub(super) fn save_inherited_pins(&mut self, rsc: RscIdx, unpinned: Option<&NodeTable>) {
+        for (node, entry) in unpinned.into_iter().flat_map(NodeTable::iter) {
             if self.cluster[rsc].allowed.get(node).is_some_and(|it| it.score >= INFINITY) {
                 self.cluster.pins.insert((rsc, node), entry.score);
             }

@@ -1,0 +1,48 @@
+//! The former host of a connection that migrates.
+
+use super::*;
+
+#[test]
+fn a_healthy_monitor_reports_once_and_survives_a_migration_attempt() {
+    let mut kit = monitored();
+    on_connection(&mut kit, "migrate_to", "");
+    for _ in 0..3 {
+        kit.advance(10);
+        notify(&mut kit, "lrmd_rsc_poke", "");
+    }
+    assert_eq!((kit.count("remote", &["poke"]), kit.count("cib_shm", &["far_monitor"])), (3, 0));
+    on_connection(&mut kit, "stop", "");
+    kit.advance(9);
+    assert_eq!(results(&kit, "far_stop_0", 0, 0), 0);
+    kit.advance(2);
+    assert_eq!((results(&kit, "far_stop_0", 0, 0), kit.count("peer", &["remote_state"])), (1, 1));
+}
+
+#[test]
+fn a_stop_does_not_wait_for_the_takeover_of_a_lost_connection() {
+    for is_lost_first in [true, false] {
+        let mut kit = monitored();
+        on_connection(&mut kit, "migrate_to", "");
+        if is_lost_first {
+            kit.disconnect("remote");
+        }
+        on_connection(&mut kit, "stop", "");
+        if !is_lost_first {
+            kit.disconnect("remote");
+        }
+        assert_eq!(results(&kit, "far_stop_0", 0, 0), 1, "{is_lost_first}");
+    }
+}
+
+#[test]
+fn a_takeover_that_the_node_has_not_reported_forces_probes() {
+    for is_reported in [true, false] {
+        let mut kit = monitored();
+        on_connection(&mut kit, "migrate_to", "");
+        if is_reported {
+            notify(&mut kit, "lrmd_rsc_new_client", "");
+        }
+        announce(&mut kit, true);
+        assert_eq!(kit.count("cib_shm", &[ENTRIES]), usize::from(!is_reported));
+    }
+}
