@@ -143,3 +143,49 @@ fn bans_of(plan: &Plan) -> Vec<Ban> {
     });
     bans.collect()
 }
+
+#[cfg(test)]
+mod tests {
+    use super::super::args::Args;
+    use super::super::settings::Context;
+    use super::*;
+
+    /// `db` was left running on n2, which has shut down in maintenance mode without fencing.
+    const HELD: &str = "<cib validate-with='pacemaker-3.9' epoch='1' admin_epoch='0' \
+        num_updates='0' have-quorum='1' dc-uuid='1'><configuration><crm_config>\
+        <cluster_property_set id='o'><nvpair id='f' name='stonith-enabled' value='false'/>\
+        </cluster_property_set></crm_config><nodes><node id='1' uname='n1'/><node id='2' \
+        uname='n2'/></nodes><resources><primitive id='db' class='lsb' type='db'/></resources>\
+        <constraints/></configuration><status><node_state id='1' uname='n1' in_ccm='true' \
+        crmd='online' join='member' expected='member'/><node_state id='2' uname='n2' \
+        in_ccm='false' crmd='offline' join='down' expected='down'><lrm id='2'><lrm_resources>\
+        <lrm_resource id='db' class='lsb' type='db'><lrm_rsc_op id='db_last_0' operation='start' \
+        interval='0' call-id='2' rc-code='0' op-status='0' transition-key='1:1:0:x'/>\
+        </lrm_resource></lrm_resources></lrm></node_state></status></cib>";
+
+    #[test]
+    fn a_hold_is_a_warning_in_the_xml_output() {
+        let context = Context { reads_file: false, is_cgi_program: false, has_terminal: false };
+        let settings = Settings::new(&Args::default(), context).unwrap();
+        let warnings = |format| {
+            let snapshot = Snapshot {
+                cib: Document::parse(HELD.as_bytes()).unwrap(),
+                is_live: true,
+                launcher: None,
+                local_node: None,
+                fence_history: None,
+            };
+            let settings = Settings { format, ..settings.clone() };
+            match render(&settings, &PageHeader::default(), snapshot) {
+                Ok(Rendered::Xml { warnings, .. }) => warnings,
+                _ => panic!("no XML for {format:?}"),
+            }
+        };
+        let held = warnings(Format::Xml);
+        assert!(
+            matches!(&held[..], [it] if it.starts_with("warning: db is not started")),
+            "{held:?}"
+        );
+        assert_eq!(warnings(Format::LegacyXml), Vec::<String>::new());
+    }
+}

@@ -69,6 +69,10 @@ pub(super) fn order_moves_after_fencing(
 /// [SCHED-137] Keeps an instance's monitor active until each fencing that its promotion waits for
 /// has succeeded.
 pub(super) fn order_cancellations_after_fencing(cluster: &mut Cluster) {
+    // Following each unfencing through the graph would slow down the start of a large cluster.
+    if cluster.actions.latest_first().all(|idx| cluster.actions[idx].task != Task::Cancel) {
+        return;
+    }
     for fencing in fencings(cluster) {
         let waiting = actions_after(cluster, fencing);
         let promotions = waiting.iter().filter(|it| cluster.actions[**it].task == Task::Promote);
