@@ -27,6 +27,8 @@ pub struct Verdict {
     pub unreachable: BTreeSet<String>,
     /// [REM-27] The remote nodes that may still run resources from before the cluster restarted.
     pub unseen: BTreeSet<String>,
+    /// [SCHED-141] The nodes that the DC has failed to fence, in lower case.
+    pub failed_fencings: BTreeSet<String>,
 }
 
 /// An instruction to keep some actions out of the graph while a node's state is unknown.
@@ -165,9 +167,7 @@ impl Verdict {
     pub fn read(cib: NodeRef<'_>) -> Self {
         let element = cib.child("status").and_then(|status| status.child("planner"));
         let holds = element.into_iter().flat_map(NodeRef::elements).filter_map(Hold::read);
-        let idle_nodes = element.and_then(|element| element.attr("idle-nodes")).map(words);
-        let unreachable = element.and_then(|element| element.attr("unreachable")).map(words);
-        let unseen = element.and_then(|element| element.attr("unseen")).map(words);
+        let nodes = |name| element.and_then(|it| it.attr(name)).map(words).unwrap_or_default();
         let bans = element.into_iter().flat_map(NodeRef::elements).filter(|it| it.is("banned"));
         let ban =
             |it: NodeRef<'_>| Some((it.attr("node")?.to_owned(), words(it.attr("resources")?)));
@@ -176,9 +176,10 @@ impl Verdict {
             is_planned: element.is_some(),
             is_observed: cib.child("status").is_some_and(|it| it.attr(OBSERVED).is_some()),
             holds: holds.collect(),
-            idle_nodes: idle_nodes.unwrap_or_default(),
-            unreachable: unreachable.unwrap_or_default(),
-            unseen: unseen.unwrap_or_default(),
+            idle_nodes: nodes("idle-nodes"),
+            unreachable: nodes("unreachable"),
+            unseen: nodes("unseen"),
+            failed_fencings: nodes("failed-fencings"),
         }
     }
 
@@ -192,7 +193,11 @@ impl Verdict {
             let _ = input.remove(other);
         }
         let element = add(input, status, "planner", &[("idle-nodes", &joined(&self.idle_nodes))]);
-        for (name, nodes) in [("unreachable", &self.unreachable), ("unseen", &self.unseen)] {
+        for (name, nodes) in [
+            ("unreachable", &self.unreachable),
+            ("unseen", &self.unseen),
+            ("failed-fencings", &self.failed_fencings),
+        ] {
             if !nodes.is_empty() {
                 crate::set(input, element, name, &joined(nodes));
             }
@@ -250,6 +255,7 @@ mod tests {
             idle_nodes: words("n3"),
             unreachable: words("gone"),
             unseen: words("old"),
+            failed_fencings: words("n2"),
             banned: [("far".into(), words("a"))].into(),
         };
         let mut input =

@@ -135,13 +135,17 @@ pub(crate) fn drop_unfinished_on_source(input: &mut Document) {
         let is_unfinished =
             |it: Entry<'_>| it.is_pending() && it.task() == Task::Stop || is_failed_probe(it);
         let arrival = on_target(input.root(), *source, *migrate_to).and_then(History::last_action);
+        let has_arrived = arrival.is_some_and(|it| {
+            it.is_success_of(&Task::MigrateFrom)
+                && it.migration_source() == migrate_to.migration_source()
+                && !it.transition_order(*migrate_to).is_some_and(Ordering::is_lt)
+        });
+        // After a refresh, only a probe shows the arrival.
+        let was_found = source.last().is_some_and(is_failed_probe)
+            && arrival.is_some_and(|it| it.is_probe() && it.rc() == Some(ocf::OK));
         source.last().is_some_and(is_unfinished)
             && migrate_to.is_success_of(&Task::MigrateTo)
-            && arrival.is_some_and(|it| {
-                it.is_success_of(&Task::MigrateFrom)
-                    && it.migration_source() == migrate_to.migration_source()
-                    && !it.transition_order(*migrate_to).is_some_and(Ordering::is_lt)
-            })
+            && (has_arrived || was_found)
     });
     let omitted = sources.flat_map(|(source, _)| {
         source.last().into_iter().chain(source.last_failure().filter(|it| is_failed_probe(*it)))
@@ -442,11 +446,18 @@ pub(crate) mod tests {
     fn only_a_finished_migration_hides_what_is_left_on_its_source() {
         let stop = "operation='stop' op-status='-1' rc-code='193'";
         let probe = |rc| format!("operation='monitor' op-status='0' rc-code='{rc}'");
-        for (last, arrival, is_omitted) in
-            [(stop, 0, true), (stop, 1, false), (&probe(1), 0, true), (&probe(0), 0, false)]
-        {
+        for (last, task, arrival, is_omitted) in [
+            (stop, "migrate_from", 0, true),
+            (stop, "migrate_from", 1, false),
+            (&probe(1), "migrate_from", 0, true),
+            (&probe(0), "migrate_from", 0, false),
+            (&probe(1), "monitor", 0, true),
+            (&probe(1), "monitor", 7, false),
+            (stop, "monitor", 0, false),
+        ] {
             let leaves = LEAVES.replace("on_node", "migrate_source='n1' on_node");
-            let arrives = ARRIVES.replace("'-1'", &format!("'0' rc-code='{arrival}' call-id='4'"));
+            let result = format!("'0' interval='0' rc-code='{arrival}' call-id='4'");
+            let arrives = ARRIVES.replace("'-1'", &result).replace("migrate_from", task);
             let cib = format!(
                 "<cib><status><node_state uname='n1'><lrm><lrm_resources><lrm_resource id='vm'>\
                  {leaves}<lrm_rsc_op id='vm_last_0' {last}/></lrm_resource></lrm_resources></lrm>\
@@ -456,7 +467,7 @@ pub(crate) mod tests {
             let mut cib = Document::parse(cib.as_bytes()).expect("XML");
             drop_unfinished_on_source(&mut cib);
             let is_kept = cib.root().descendants().any(|it| it.xml_id() == Some("vm_last_0"));
-            assert_eq!(is_kept, !is_omitted, "{last} {arrival}");
+            assert_eq!(is_kept, !is_omitted, "{last} {task} {arrival}");
         }
     }
 }

@@ -147,6 +147,8 @@ pub struct Resource {
     pub partial_source: Option<NodeIdx>,
     /// The target of a partial migration.
     pub partial_target: Option<NodeIdx>,
+    /// [MIGRATE-12] The target of a migration that counts as failed unless the probe there finds it.
+    pub unprobed_target: Option<NodeIdx>,
     /// The sources of dangling migrations, newest first. The resource must still be stopped there.
     pub dangling_migrations: Vec<NodeIdx>,
     /// [SCHED-130] The nodes whose histories show that a removed resource is not promoted there.
@@ -204,6 +206,7 @@ impl Resource {
             lock_time: 0,
             partial_source: None,
             partial_target: None,
+            unprobed_target: None,
             dangling_migrations: Vec::new(),
             unpromoted_on: Vec::new(),
             container: None,

@@ -173,7 +173,7 @@ impl Plan {
             });
             // [SCHED-21] [SCHED-66] Such a resource keeps its role, and may need monitors.
             let keeps_running = action.rsc.is_some_and(|rsc| {
-                (action.task == Task::Stop
+                (matches!(action.task, Task::Stop | Task::Demote)
                     || action.task == Task::Promote && self[rsc].role != Role::Promoted)
                     && self[rsc].children.is_empty()
                     && self[rsc].def.ops.iter().any(|op| op.interval_ms > 0)

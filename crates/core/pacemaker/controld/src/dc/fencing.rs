@@ -3,7 +3,7 @@
 mod notification;
 mod ticket_fallback;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use cib_status::{UNFENCED, UNFENCING_FAILED};
@@ -155,6 +155,11 @@ impl FencingState {
     /// Whether the last attempt to fence or unfence a node has failed.
     pub(crate) fn has_failed(&self, name: &str) -> bool {
         self.failures.contains_key(&name.to_ascii_lowercase())
+    }
+
+    /// The nodes for which [`Self::has_failed`] is true, in lower case.
+    pub(crate) fn failed_targets(&self) -> BTreeSet<String> {
+        self.failures.keys().cloned().collect()
     }
 
     pub(crate) fn clear_failures(&mut self, name: &str) {

@@ -114,6 +114,13 @@ pub(crate) fn hold_fencing_of_members(input: &mut Document) {
     verdict.write(input);
 }
 
+/// [SCHED-141] Names the nodes that this DC has failed to fence in a prepared input.
+pub(crate) fn note_failed_fencings(input: &mut Document, failed_fencings: BTreeSet<String>) {
+    if !failed_fencings.is_empty() {
+        Verdict { failed_fencings, ..Verdict::read(input.root()) }.write(input);
+    }
+}
+
 /// Overwrites the attributes of a `<node_state>`, and keeps its history.
 fn merge_node_state(input: &mut Document, state: NodeRef<'_>) -> Option<NodeId> {
     let status = input.root().child("status");

@@ -137,6 +137,7 @@ impl Scheduler<'_> {
         if fallback == Some(FencingCause::UncleanMember) {
             sched_input::hold_fencing_of_members(&mut input.cib);
         }
+        sched_input::note_failed_fencings(&mut input.cib, self.fencing.failed_targets());
         self.absences.update(self.rt, cib, input.doubts.absences());
         self.transition.set_queried_cib(document.snapshot());
         self.transition.set_planner_findings(input.doubts, input.guard, input.has_claims);

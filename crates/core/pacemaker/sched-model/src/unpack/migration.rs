@@ -257,6 +257,10 @@ impl Cluster {
         let online = target.is_some_and(|target| self.is_reachable_end(target));
         if online && self.is_unknown_on(&id, &migration_ends.target) {
             // The target has yet to be probed, and the probe will show its state.
+            if !source_newer && target.is_some_and(|it| self.is_presumed_empty(&id, it)) {
+                self[rsc].unprobed_target = target;
+                self.fail_migration(op);
+            }
             return;
         }
         if let Some(target) = active {
@@ -269,6 +273,18 @@ impl Cluster {
         } else if !source_newer {
             self.fail_migration(op);
         }
+    }
+
+    /// [MIGRATE-12] Whether a migration's target is idle, or gets a probe in this transition that
+    /// expects to find nothing.
+    fn is_presumed_empty(&self, rsc: &str, target: NodeIdx) -> bool {
+        let node = &self[target];
+        let mut entries =
+            self.histories.for_resource(&node.name, rsc).flat_map(RscHistory::entries);
+        let is_probed = !(node.is_remote() || node.pending || node.unclean);
+        self.verdict.is_planned
+            && entries.next().is_none()
+            && (is_probed || self.verdict.idle_nodes.contains(&*node.name))
     }
 
     fn fail_migration(&mut self, op: &RecordedOp) {

@@ -12,6 +12,8 @@ use crate::common::graph_filter::belongs_in_graph;
 pub(crate) struct FallbackOps {
     pub(super) unpromoted: Vec<UnpromotedOp>,
     pub(super) missing: Vec<MissingOp>,
+    /// The cancellations that precede a demotion, each with its instance.
+    pub(super) before_demotions: Vec<(RscIdx, ActionIdx)>,
 }
 
 /// A recurring operation that an instance needs only if its promotion turns out to be blocked.
@@ -36,6 +38,12 @@ impl FallbackOps {
     pub(crate) fn schedule(self, cluster: &mut Cluster) {
         monitor_blocked_promotions(cluster, self.unpromoted);
         monitor_blocked_stops(cluster, self.missing);
+        // [SCHED-66] An instance that stays promoted keeps the operations of that role.
+        for (rsc, cancel) in self.before_demotions {
+            if is_kept_from(cluster, rsc, &Task::Demote) {
+                cluster.actions.set_flag(cancel, ActionFlags::OPTIONAL, true);
+            }
+        }
     }
 }
 
@@ -51,7 +59,7 @@ fn monitor_blocked_promotions(cluster: &mut Cluster, unpromoted_ops: Vec<Unpromo
             .filter(|idx| belongs_in_graph(cluster, *idx));
         let is_blocked = |idx: ActionIdx| !cluster.actions[idx].is(ActionFlags::RUNNABLE);
         if !cluster.latest_action(rsc, &Task::Promote, node).is_some_and(is_blocked)
-            || (is_blocked(start) && !(is_active && has_blocked_stop(cluster, rsc)))
+            || (is_blocked(start) && !(is_active && is_kept_from(cluster, rsc, &Task::Stop)))
             || (cluster[rsc].running_on.is_empty()
                 && !(cluster.verdict.is_planned && belongs_in_graph(cluster, start)))
             || !cluster[rsc].is(RscFlags::MANAGED)
@@ -84,10 +92,10 @@ fn monitor_blocked_promotions(cluster: &mut Cluster, unpromoted_ops: Vec<Unpromo
     }
 }
 
-/// [SCHED-66] Starts the missing operations of a resource whose stop is blocked.
+/// [SCHED-66] Starts the missing operations of a resource whose stop or demotion is blocked.
 fn monitor_blocked_stops(cluster: &mut Cluster, missing_ops: Vec<MissingOp>) {
     for MissingOp { rsc, node, op } in missing_ops {
-        if !has_blocked_stop(cluster, rsc) {
+        if ![Task::Stop, Task::Demote].iter().any(|task| is_kept_from(cluster, rsc, task)) {
             continue;
         }
         let demote = cluster.latest_action(rsc, &Task::Demote, None);
@@ -127,9 +135,9 @@ fn order_after_connection(cluster: &mut Cluster, monitor: ActionIdx) {
     cluster.actions.order(start, monitor, AFTER);
 }
 
-/// Whether a healthy resource keeps running on a node that can monitor it, because its stop is
-/// blocked. This counts only in an input from the planner.
-fn has_blocked_stop(cluster: &Cluster, rsc: RscIdx) -> bool {
+/// Whether a healthy resource keeps running on a node that can monitor it, because `task`, its
+/// stop or demotion, is blocked. This counts only in an input from the planner.
+fn is_kept_from(cluster: &Cluster, rsc: RscIdx, task: &Task) -> bool {
     let resource = &cluster[rsc];
     let [node] = resource.running_on[..] else { return false };
     let is_blocked = |idx: ActionIdx| {
@@ -141,7 +149,7 @@ fn has_blocked_stop(cluster: &Cluster, rsc: RscIdx) -> bool {
         cluster[connection].assigned_node().is_some_and(|host| *hosts == [host])
     });
     cluster.verdict.is_planned
-        && cluster.latest_action(rsc, &Task::Stop, Some(node)).is_some_and(is_blocked)
+        && cluster.latest_action(rsc, task, Some(node)).is_some_and(is_blocked)
         && !migration().is_some_and(|idx| belongs_in_graph(cluster, idx))
         && resource.is(RscFlags::MANAGED)
         && !resource.flags.intersects(RscFlags::FAILED | RscFlags::REMOVED)

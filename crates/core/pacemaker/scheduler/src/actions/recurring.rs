@@ -238,6 +238,9 @@ impl ActionScheduler<'_> {
             (Role::Promoted, _) => Task::Demote,
             _ => return,
         };
+        if after == Task::Demote && op.role == Role::Promoted {
+            self.fallback_ops.before_demotions.push((rsc, cancel));
+        }
         self.order_action(cancel, rsc, after, OrderingFlags::UNRUNNABLE_FIRST_BLOCKS);
     }
 

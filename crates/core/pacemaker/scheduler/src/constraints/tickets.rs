@@ -1,6 +1,6 @@
 //! The table of ticket constraints.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use ha_xml::NodeId;
@@ -13,6 +13,8 @@ pub(crate) struct TicketConstraints {
     by_resource: BTreeMap<RscIdx, Vec<TicketConstraint>>,
     /// [SCHED-83] The primitives in bundles that a missing ticket bans.
     bans: BTreeMap<RscIdx, TicketConstraint>,
+    /// The active primitives that must stop or be demoted because a ticket is not granted.
+    pub(super) losers: BTreeSet<RscIdx>,
 }
 
 impl TicketConstraints {
@@ -22,6 +24,10 @@ impl TicketConstraints {
 
     pub(super) fn add_ban(&mut self, rsc: RscIdx, constraint: TicketConstraint) {
         self.bans.insert(rsc, constraint);
+    }
+
+    pub(crate) fn is_lost_by(&self, rsc: RscIdx) -> bool {
+        self.losers.contains(&rsc)
     }
 
     pub(crate) fn ban_of(&self, rsc: RscIdx) -> Option<&TicketConstraint> {

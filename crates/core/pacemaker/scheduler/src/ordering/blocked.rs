@@ -3,7 +3,7 @@
 use pcmk_types::Task;
 use pcmk_types::score::INFINITY;
 use sansio::mutant;
-use sched_model::{ActionFlags, ActionIdx, OrderingFlags, Role, RscIdx};
+use sched_model::{ActionFlags, ActionIdx, Cluster, OrderingFlags, Role, RscIdx};
 
 use super::Orderer;
 use crate::common::graph_filter::belongs_in_graph;
@@ -17,6 +17,21 @@ pub(crate) struct BlockingSearch {
     starts: bool,
     /// The number of actions, and the number of recorded changes to them, before the search.
     version: (usize, usize),
+}
+
+/// [SCHED-140] Blocks the completion of a bundle's promotion if that of its primitive is blocked.
+/// The flags that the bundle derives from its replicas can miss that, because the optional promotion
+/// of any replica makes them runnable.
+pub(super) fn block_promoted_bundles(cluster: &mut Cluster) {
+    for bundle in cluster.top_level.clone() {
+        let promoted = |rsc| cluster.latest_action(rsc, &Task::Promoted, None);
+        let Some(inner) = cluster.bundled_resource(bundle).and_then(promoted) else { continue };
+        let is_blocked =
+            !cluster.actions[inner].flags.intersects(ActionFlags::RUNNABLE | ActionFlags::OPTIONAL);
+        if let Some(own) = promoted(bundle).filter(|_| is_blocked) {
+            cluster.actions.set_flag(own, ActionFlags::RUNNABLE, false);
+        }
+    }
 }
 
 impl Orderer<'_> {

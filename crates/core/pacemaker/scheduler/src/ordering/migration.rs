@@ -4,7 +4,38 @@ use pcmk_types::Task;
 use sansio::mutant;
 use sched_model::{ActionFlags, ActionIdx, Cluster, NodeIdx, OrderingFlags, RscIdx};
 
+use super::{inputs_through, order_unless_loop};
 use crate::common::graph_filter::{belongs_in_graph, has_loop};
+use crate::common::resources::primitives;
+
+/// [MIGRATE-12] Makes the recovery from a migration, including the stops of the dependents, wait for
+/// the probe on its target. If that probe finds the resource, it aborts the transition.
+pub(super) fn order_recoveries_after_targets(cluster: &mut Cluster) {
+    for rsc in primitives(cluster) {
+        let Some(target) = cluster[rsc].unprobed_target else { continue };
+        let is_probe = |idx: ActionIdx| {
+            cluster.actions[idx].task == Task::Monitor && !cluster.actions[idx].is_recurring()
+        };
+        // Any instance of an anonymous clone may get the probe.
+        let probe = cluster.actions.latest_first().find(|idx| {
+            let action = &cluster.actions[*idx];
+            let is_related = |it: RscIdx| {
+                it == rsc
+                    || cluster.is_anonymous_clone(cluster.uber_parent(it))
+                        && cluster[it].def.id == cluster[rsc].def.id
+            };
+            is_probe(*idx) && action.node == Some(target) && action.rsc.is_some_and(is_related)
+        });
+        let (Some(probe), Some(stop)) = (probe, cluster.latest_action(rsc, &Task::Stop, None))
+        else {
+            continue;
+        };
+        let mut recovery = inputs_through(cluster, stop, |it| belongs_in_graph(cluster, it));
+        recovery.insert(stop);
+        recovery.retain(|it| cluster.actions[*it].rsc.is_some() && !is_probe(*it));
+        recovery.into_iter().for_each(|then| order_unless_loop(cluster, probe, then));
+    }
+}
 
 /// [SCHED-27] Replaces the first migration that would wait for itself with a stop and a start.
 /// Returns whether a migration was replaced, in which case the orderings must be evaluated again.

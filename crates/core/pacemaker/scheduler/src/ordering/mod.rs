@@ -17,6 +17,7 @@ pub(crate) mod holds;
 mod implied;
 mod inputs;
 mod invalid;
+mod lost_tickets;
 pub(crate) mod members;
 mod migration;
 pub(crate) mod moves;
@@ -33,7 +34,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use sched_model::{ActionFlags, ActionIdx, Cluster, OrderingFlags, RscIdx};
 
-use self::blocked::BlockingSearch;
+use self::blocked::{BlockingSearch, block_promoted_bundles};
 use self::claims::order_after_claim_probes;
 use self::clearing::order_clearing_after_stops;
 use self::collective::optional_instance_starts;
@@ -47,9 +48,11 @@ use self::implied::{
 };
 use self::inputs::TrackedInputs;
 use self::invalid::disable_invalid_orderings;
+use self::lost_tickets::release_from_failed_fencings;
 use self::members::MemberTallies;
 use self::migration::{
-    cancel_looping_migration, cancel_migration_to_restarting_guest, order_replacing_starts,
+    cancel_looping_migration, cancel_migration_to_restarting_guest, order_recoveries_after_targets,
+    order_replacing_starts,
 };
 use self::moves::{order_cancellations_after_fencing, order_moves_after_fencing};
 use self::pending::order_after_pending_starts;
@@ -131,14 +134,17 @@ pub(crate) fn apply_orderings(
     chains.order_deferred_probes(orderer.cluster);
     order_after_claim_probes(orderer.cluster, claim_probes);
     if orderer.cluster.verdict.is_planned {
+        block_promoted_bundles(orderer.cluster);
         order_after_failed_demotions(orderer.cluster, orderings);
         order_lost_demotions_after_fencing(orderer.cluster);
         order_returns_after_dependents(orderer.cluster, orderings);
         order_dependents_after_unfencing(orderer.cluster, colocations);
         order_probes_after_removed(orderer.cluster);
+        order_recoveries_after_targets(orderer.cluster);
         order_stops_after_discovery(orderer.cluster, constraints);
         order_moves_after_fencing(orderer.cluster, colocations, may_stay);
         order_cancellations_after_fencing(orderer.cluster);
+        release_from_failed_fencings(orderer.cluster, &constraints.tickets);
     }
     OrderingOutcome { held_actions, unpaired: orderer.unpaired }
 }

@@ -66,8 +66,8 @@ pub(super) fn order_moves_after_fencing(
     }
 }
 
-/// [SCHED-137] Keeps an instance's monitor active until each fencing that its promotion waits for
-/// has succeeded.
+/// [SCHED-137] Keeps an instance's monitor active until each fencing that its promotion or demotion
+/// waits for has succeeded.
 pub(super) fn order_cancellations_after_fencing(cluster: &mut Cluster) {
     // Following each unfencing through the graph would slow down the start of a large cluster.
     if cluster.actions.latest_first().all(|idx| cluster.actions[idx].task != Task::Cancel) {
@@ -75,8 +75,13 @@ pub(super) fn order_cancellations_after_fencing(cluster: &mut Cluster) {
     }
     for fencing in fencings(cluster) {
         let waiting = actions_after(cluster, fencing);
-        let promotions = waiting.iter().filter(|it| cluster.actions[**it].task == Task::Promote);
-        let inputs = promotions.flat_map(|it| &cluster.actions[*it].before).map(|it| it.action);
+        let changes_role =
+            |idx: &&ActionIdx| matches!(cluster.actions[**idx].task, Task::Promote | Task::Demote);
+        let inputs = waiting
+            .iter()
+            .filter(changes_role)
+            .flat_map(|it| &cluster.actions[*it].before)
+            .map(|it| it.action);
         let can_wait = |idx: &ActionIdx| {
             cluster.actions[*idx].task == Task::Cancel
                 && actions_after(cluster, *idx).is_subset(&waiting)
@@ -88,7 +93,7 @@ pub(super) fn order_cancellations_after_fencing(cluster: &mut Cluster) {
 }
 
 /// The fencings and unfencings that a fence device executes.
-fn fencings(cluster: &Cluster) -> Vec<ActionIdx> {
+pub(super) fn fencings(cluster: &Cluster) -> Vec<ActionIdx> {
     let is_fencing = |idx: &ActionIdx| {
         let action = &cluster.actions[*idx];
         action.task == Task::Stonith
@@ -99,7 +104,7 @@ fn fencings(cluster: &Cluster) -> Vec<ActionIdx> {
 }
 
 /// The actions of the graph that wait for `first`, directly or through others.
-fn actions_after(cluster: &Cluster, first: ActionIdx) -> BTreeSet<ActionIdx> {
+pub(super) fn actions_after(cluster: &Cluster, first: ActionIdx) -> BTreeSet<ActionIdx> {
     let (mut found, mut worklist) = (BTreeSet::new(), vec![first]);
     let same_node_only =
         OrderingFlags::IF_ON_SAME_NODE_OR_TARGET | OrderingFlags::IF_REQUIRED_ON_SAME_NODE;

@@ -97,6 +97,33 @@ fn an_instance_whose_stop_is_blocked_gets_its_monitor() {
     assert_sequence(&promoted, &["db_demote_0", "db_monitor_2000"]);
 }
 
+/// [SCHED-66] The dependent of the promoted role is on node two.
+#[test]
+fn an_instance_whose_demotion_is_blocked_stays_monitored() {
+    let small = |history: &str| {
+        let ops = "<operations><op id='u' name='monitor' interval='2s'/>\
+            <op id='p' name='monitor' interval='9s' role='Promoted'/></operations>";
+        let meta = [("promotable", "true"), ("clone-max", "1")];
+        let order = "<rsc_order id='o' first='dbs' first-action='promote' then='top' \
+            then-action='start'/>";
+        without_probes(2)
+            .option("shutdown-lock", "true")
+            .resource(&collective("clone", "dbs", &meta, &primitive("db", &[], ops)))
+            .primitive("top", &[], "")
+            .constraint(order)
+            .attribute(0, "master-db", "-1")
+            .history(0, history.to_owned())
+            .ran(1, "top", "start", 0)
+            .status(PLANNED)
+    };
+    let blocked = |history| monitors(&small(history).state(1, LOST));
+    let (active, missing) = (monitored("promote", 9000, 8), entry("db", "promote", 0));
+    assert_eq!(blocked(&active), [""; 0], "it is not cancelled");
+    assert_eq!(blocked(&missing), ["db_monitor_9000 one"]);
+    let demoted = small(&active);
+    assert_sequence(&demoted, &["db_monitor_9000", "db_demote_0", "db_monitor_2000"]);
+}
+
 /// [SCHED-21]
 #[test]
 fn an_instance_whose_stop_and_promotion_are_blocked_keeps_its_monitor() {

@@ -26,6 +26,35 @@ fn an_interrupted_migration_continues_whatever_multiple_active_is() {
     }
 }
 
+/// `vm` has left node one, where its dependent `top` has this history. Node two has no history of it.
+fn left_for_a_rebooted_node(top: &str, planner: &str) -> TestCluster {
+    let ends = "migrate_source='one' migrate_target='two' interval=";
+    TestCluster::of(2)
+        .primitive("vm", &[MIGRATABLE], "")
+        .primitive("top", &[], "")
+        .constraint("<rsc_order id='o' first='vm' then='top'/>")
+        .constraint(&(ban("vm", "two") + &ban("top", "two")))
+        .history(0, entry("vm", "migrate_to", 0).replace("interval=", ends))
+        .ran(0, "top", top, 0)
+        .ran(1, "top", "monitor", 7)
+        .status(planner)
+}
+
+/// [MIGRATE-12]
+#[test]
+fn a_resource_is_recovered_if_the_probe_misses_it_on_its_target() {
+    assert_eq!(left_for_a_rebooted_node("start", "").actions(), ["vm_monitor_0 two"]);
+    let sequence = ["vm_monitor_0", "top_stop_0", "vm_stop_0", "vm_start_0", "top_start_0"];
+    assert_sequence(&left_for_a_rebooted_node("start", PLANNED), &sequence);
+}
+
+/// [MIGRATE-12]
+#[test]
+fn no_dependent_starts_beside_a_resource_that_has_left_for_an_idle_node() {
+    let small = left_for_a_rebooted_node("stop", "<planner idle-nodes='two'/>");
+    assert_sequence(&small, &["vm_stop_0", "vm_start_0", "top_start_0"]);
+}
+
 #[test]
 fn an_interrupted_migration_to_a_remote_node_continues() {
     let ends = "migrate_source='one' migrate_target='far' interval=";

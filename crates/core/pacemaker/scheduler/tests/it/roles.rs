@@ -532,3 +532,24 @@ fn an_instance_is_monitored_until_the_fencing_that_its_promotion_waits_for() {
     };
     assert_eq!([waits(""), waits(PLANNED)], [false, true]);
 }
+
+/// [SCHED-137]
+#[test]
+fn an_instance_is_monitored_until_the_fencing_that_its_demotion_waits_for() {
+    let waits = |planner| {
+        let small = cluster(2)
+            .fencing()
+            .resource("<primitive id='power' class='stonith' type='fence_dummy'/>")
+            .resource(&database(("notify", "false")))
+            .primitive("app", &[], "")
+            .constraint(&order("promote", "dbs", "start", "app"))
+            .attribute(0, "master-db", "-1")
+            .history(0, monitored("promote", 10_000, 8))
+            .ran(1, "app", "start", 0)
+            .state(1, LOST)
+            .status(planner);
+        assert_sequence(&small, &["db_monitor_10000", "db_demote_0"]);
+        is_sequence(&small, &["stonith-two-reboot", "db_monitor_10000"])
+    };
+    assert_eq!([waits(""), waits(PLANNED)], [false, true]);
+}

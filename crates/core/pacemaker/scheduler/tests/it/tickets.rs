@@ -1,7 +1,8 @@
 //! Resources that must not run without their tickets.
 
-use crate::cluster::{TestCluster, primitive};
+use crate::cluster::{LOST, TestCluster, primitive};
 use crate::guests::with_fencing;
+use crate::orders::{assert_sequence, is_sequence};
 use crate::planned::{PLANNED, collective, without_probes};
 use crate::roles::does;
 use crate::summaries::text;
@@ -29,6 +30,40 @@ fn a_frozen_resource_stops_if_it_loses_another_ticket() {
         };
         assert_eq!(outcomes(small, "db_stop"), [false, stops], "{policies:?}");
     }
+}
+
+/// Node two is lost. The ticket of the clone `dbs` and of the primitive `base` is not granted. The
+/// dependents of `base` are `near` on node one, and `far` on node two.
+fn with_lost_node(planner: &str) -> TestCluster {
+    let order = |then| format!("<rsc_order id='{then}-after' first='base' then='{then}'/>");
+    let dbs = collective("clone", "dbs", &[("notify", "true")], &primitive("db", &[], ""));
+    let small = with_fencing(TestCluster::of(2)).option("enable-startup-probes", "false");
+    let small = [(0, "base"), (0, "near"), (1, "far"), (1, "other")]
+        .into_iter()
+        .fold(small, |small, (node, id)| small.primitive(id, &[], "").ran(node, id, "start", 0));
+    small
+        .resource(&dbs)
+        .ran(0, "db", "start", 0)
+        .ran(1, "db", "start", 0)
+        .constraint(&(needs("dbs", "a", "stop") + &needs("base", "b", "stop")))
+        .constraint(&(order("near") + &order("far")))
+        .state(1, LOST)
+        .status(planner)
+}
+
+/// [SCHED-141]
+#[test]
+fn the_resources_of_a_lost_ticket_stop_after_a_failed_fencing() {
+    let waiting = |planner| {
+        let small = with_lost_node(planner);
+        let keys = ["base_stop_0", "db_stop_0", "far_stop_0", "dbs_stopped_0", "other_start_0"];
+        keys.map(|key| is_sequence(&small, &["stonith-two-reboot", key]))
+    };
+    let failed = "<planner idle-nodes='' failed-fencings='two'/>";
+    assert_eq!(waiting(PLANNED), [true; 5]);
+    assert_eq!(waiting(failed), [false, false, true, true, true]);
+    assert_sequence(&with_lost_node(failed), &["near_stop_0", "base_stop_0"]);
+    assert_sequence(&with_lost_node(failed), &["dbs_confirmed-pre_notify_stop_0", "db_stop_0"]);
 }
 
 /// [SCHED-85]

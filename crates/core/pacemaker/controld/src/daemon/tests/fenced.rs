@@ -289,6 +289,19 @@ fn a_failed_fencing_stops_the_resources_of_a_lost_ticket() {
     assert_eq!(fallbacks(&kit), 2, "the fencing has another cause");
 }
 
+/// [SCHED-141]
+#[test]
+fn the_scheduler_runs_for_a_lost_ticket_although_the_dc_gives_up_a_fencing() {
+    let mut kit = Kit::idle_dc();
+    kit.configuration = "<constraints><rsc_ticket id='lost' rsc='db' ticket='a'/></constraints>";
+    kit.core.options.fencing_max_attempts = 1;
+    let notes = |kit: &Kit| kit.count("pengine", &["failed-fencings=\"n3\""]);
+    kit.plan(&plan(50, &fence("")));
+    assert_eq!(notes(&kit), 0);
+    kit.event("stonith-ng", &fenced(last_call(&kit), 1));
+    assert_eq!(notes(&kit), 1);
+}
+
 /// [CTRL-74]
 #[test]
 fn the_scheduler_runs_again_after_a_fencing() {

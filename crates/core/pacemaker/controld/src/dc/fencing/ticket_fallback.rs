@@ -1,6 +1,6 @@
-//! [CTRL-79] Stops the resources of a lost ticket if the fencing for its `loss-policy` has failed.
+//! [CTRL-79] Stops the resources of a lost ticket if a fencing has failed.
 
-use ha_xml::{Document, NodeId, NodeRef};
+use ha_xml::{Document, NodeRef};
 use pcmk_types::boolean::is_true;
 
 const POLICY: &str = "loss-policy";
@@ -18,7 +18,7 @@ enum Step {
 #[derive(Debug, Default)]
 pub(crate) struct TicketFallback {
     step: Step,
-    /// Whether the latest input has a ticket with `loss-policy=fence` that is not granted.
+    /// Whether the latest input has a constraint whose ticket is not granted.
     has_lost_ticket: bool,
 }
 
@@ -26,16 +26,22 @@ impl TicketFallback {
     /// Reads a scheduler input. After a failed fencing, its lost tickets get the default policy,
     /// which stops or demotes their resources.
     pub(crate) fn prepare(&mut self, input: &mut Document) {
-        let constraints = fencing_constraints(input.root());
+        let constraints = unmet_constraints(input.root());
         self.has_lost_ticket = !constraints.is_empty();
         if self.step == Step::Stopping {
-            for constraint in constraints {
+            let fences = |it: &NodeRef<'_>| {
+                it.attr(POLICY).is_some_and(|policy| policy.eq_ignore_ascii_case("fence"))
+            };
+            for constraint in
+                Vec::from_iter(constraints.into_iter().filter(fences).map(NodeRef::id))
+            {
                 input.remove_attr(constraint, POLICY);
             }
         }
     }
 
-    /// Returns whether the scheduler must run again to stop the resources.
+    /// Returns whether the scheduler must run again to stop the resources. With any policy, their
+    /// stops may have waited for the fencing (SCHED-141).
     pub(super) fn on_fencing_failed(&mut self) -> bool {
         self.step = match self.step {
             Step::Unneeded if self.has_lost_ticket => Step::Stopping,
@@ -50,8 +56,8 @@ impl TicketFallback {
     }
 }
 
-/// The constraints with `loss-policy=fence` whose tickets are not granted.
-fn fencing_constraints(cib: NodeRef<'_>) -> Vec<NodeId> {
+/// The constraints whose tickets are not granted.
+fn unmet_constraints(cib: NodeRef<'_>) -> Vec<NodeRef<'_>> {
     let section = |parent, name| cib.child(parent).and_then(|it| it.child(name));
     let is_granted = |ticket| {
         let state =
@@ -60,9 +66,5 @@ fn fencing_constraints(cib: NodeRef<'_>) -> Vec<NodeId> {
     };
     let constraints =
         section("configuration", "constraints").into_iter().flat_map(NodeRef::elements);
-    constraints
-        .filter(|it| it.attr(POLICY).is_some_and(|policy| policy.eq_ignore_ascii_case("fence")))
-        .filter(|it| it.attr("ticket").is_some_and(|ticket| !is_granted(ticket)))
-        .map(NodeRef::id)
-        .collect()
+    constraints.filter(|it| it.attr("ticket").is_some_and(|ticket| !is_granted(ticket))).collect()
 }

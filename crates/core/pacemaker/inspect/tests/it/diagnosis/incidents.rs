@@ -435,6 +435,21 @@ fn a_frozen_resource_names_its_ticket() {
 }
 
 #[test]
+fn a_lost_node_is_no_cause_for_a_resource_without_its_ticket() {
+    let ticket = "<rsc_ticket id='t' rsc='db' ticket='site'/>";
+    let device = "<primitive id='power' class='stonith' type='fence_dummy'/>";
+    let staged = Staged::running(&(primitive("db", "") + device), ticket);
+    let Staged(mut cib) = staged.with_value("o-stonith-enabled", "true");
+    let state = cib.root().descendants().filter(|it| it.is("node_state")).last().unwrap().id();
+    set(&mut cib, state, "in_ccm", "false");
+    assert_says(
+        &Staged(cib).why("db"),
+        &["cannot start on any node: it needs ticket"],
+        &["fenced"],
+    );
+}
+
+#[test]
 fn an_orphan_cites_only_the_node_on_which_it_is_active() {
     let Staged(mut cib) = Staged::running(&primitive("db", ""), &location("db", "n2", "100"));
     for tag in ["primitive", "rsc_location"] {

@@ -24,12 +24,8 @@ const LOG_FUNCTION: &str = "pcmk__unpack_constraints";
 /// unclean.
 pub(crate) fn unpack_constraints(cluster: &mut Cluster) -> Constraints {
     let constraints = Constraints::new(cluster.resources.len());
-    let mut unpacker = ConstraintUnpacker {
-        cluster,
-        constraints,
-        losses: ticket::TicketLosses::default(),
-        is_ticket: false,
-    };
+    let mut unpacker =
+        ConstraintUnpacker { cluster, constraints, frozen: Vec::new(), is_ticket: false };
     unpacker.apply_node_health();
     unpacker.unpack_section();
     unpacker.apply_freezes();
@@ -42,7 +38,8 @@ pub(crate) fn unpack_constraints(cluster: &mut Cluster) -> Constraints {
 struct ConstraintUnpacker<'a> {
     cluster: &'a mut Cluster,
     constraints: Constraints,
-    losses: ticket::TicketLosses,
+    /// The active resources that have lost a ticket with `loss-policy=freeze`.
+    frozen: Vec<(RscIdx, super::TicketConstraint)>,
     /// Whether the current constraint is an `rsc_ticket`.
     is_ticket: bool,
 }

@@ -1,7 +1,5 @@
 //! Unpacks `rsc_ticket` constraints, and applies those whose ticket is missing.
 
-use std::collections::BTreeSet;
-
 use ha_xml::NodeRef;
 use pcmk_types::score::INFINITY;
 use sched_model::report::{ReportKind, WarnOnce};
@@ -11,15 +9,6 @@ use super::ConstraintUnpacker;
 use super::sets::Operands;
 use crate::constraints::tickets::ticket_cause;
 use crate::constraints::{LossPolicy, TicketConstraint};
-
-/// The active resources that have lost a ticket.
-#[derive(Default)]
-pub(super) struct TicketLosses {
-    /// Those with `loss-policy=freeze`.
-    frozen: Vec<(RscIdx, TicketConstraint)>,
-    /// Those with another policy.
-    forced: BTreeSet<RscIdx>,
-}
 
 impl ConstraintUnpacker<'_> {
     pub(super) fn unpack_ticket(&mut self, xml: NodeRef<'_>) {
@@ -153,7 +142,7 @@ impl ConstraintUnpacker<'_> {
             ticket.is_missed |= role_matches;
         }
         if role_matches && constraint.loss_policy != LossPolicy::Freeze {
-            self.losses.forced.insert(rsc);
+            self.constraints.tickets.losers.insert(rsc);
         }
         match constraint.loss_policy {
             LossPolicy::Stop => self.ban_for_ticket(rsc, constraint),
@@ -171,7 +160,7 @@ impl ConstraintUnpacker<'_> {
                 }
             }
             LossPolicy::Freeze if role_matches && self.cluster.verdict.is_planned => {
-                self.losses.frozen.push((rsc, constraint.clone()));
+                self.frozen.push((rsc, constraint.clone()));
             }
             LossPolicy::Freeze if role_matches => self.freeze(rsc),
             LossPolicy::Fence | LossPolicy::Freeze => {}
@@ -180,10 +169,9 @@ impl ConstraintUnpacker<'_> {
 
     /// [SCHED-133] Freezes the resources that no other lost ticket stops or demotes.
     pub(super) fn apply_freezes(&mut self) {
-        let TicketLosses { frozen, forced } = std::mem::take(&mut self.losses);
-        for (rsc, constraint) in frozen {
+        for (rsc, constraint) in std::mem::take(&mut self.frozen) {
             self.cluster.set_cause(|cluster| ticket_cause(cluster, &constraint));
-            if !forced.contains(&rsc) {
+            if !self.constraints.tickets.is_lost_by(rsc) {
                 self.freeze(rsc);
             } else if constraint.role != Role::Promoted {
                 // A mere demotion would leave it managed, so it could restart without the ticket.

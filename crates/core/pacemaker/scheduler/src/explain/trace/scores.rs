@@ -85,7 +85,7 @@ impl<'a> Inquiry<'a> {
         if !closed.is_empty() && !plan.options.symmetric {
             self.root(rsc, opt_in(&plan.node_list(&closed)));
         }
-        let mut open: Vec<NodeIdx> = nodes.to_vec();
+        let (mut open, mut is_banned_everywhere) = (nodes.to_vec(), false);
         // An instance inherits the bans of its clone without their causes.
         for owner in lineage(plan, rsc) {
             let reports: Vec<NodeReport> =
@@ -93,6 +93,12 @@ impl<'a> Inquiry<'a> {
             open.retain(|node| plan.is_available(*node) && !self.is_allowed(rsc, *node));
             for mut obstacle in plan.obstacles(&reports.iter().collect::<Vec<_>>()) {
                 open.retain(|node| !obstacle.nodes.contains(node));
+                is_banned_everywhere |= obstacle.is_ban
+                    && obstacle.cause.colocation.is_none()
+                    && plan
+                        .node_order
+                        .iter()
+                        .all(|node| obstacle.nodes.contains(node) || plan.is_bundle_node(*node));
                 if obstacle.cause.colocation.is_some() || obstacle.cause.takes_nodes {
                     obstacle.nodes.retain(|node| plan.is_available(*node));
                 }
@@ -101,6 +107,10 @@ impl<'a> Inquiry<'a> {
         }
         for node in open {
             self.derived_ban(rsc, node);
+        }
+        // The return of an unavailable node would then change nothing.
+        if is_banned_everywhere {
+            return;
         }
         for &node in nodes.iter().filter(|node| !closed.contains(node)) {
             match plan[rsc].assigned_node() {

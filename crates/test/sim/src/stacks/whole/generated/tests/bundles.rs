@@ -19,6 +19,7 @@ fn the_guarantees_hold_with_bundles() {
         (13307, "the fencing of a replica cannot run without quorum"),
         (13438, "[PLAN-7] a monitor fails on a remote node whose clock is behind its new host's"),
         (14025, "the demotion of a replica on a lost node is blocked by shutdown-lock"),
+        (13646, "[SCHED-140] the container of the promoted replica cannot be stopped"),
         (10465, "[SCHED-22] a bundle is interleaved with the promotion of another"),
         (11460, "[SCHED-22] a promotable clone is interleaved with a bundle"),
     ] {
