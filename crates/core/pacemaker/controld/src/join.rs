@@ -29,6 +29,8 @@ pub(crate) const WAS_FENCED: &str = "was_fenced";
 pub(crate) const IS_COMPLETE: &str = "history_is_complete";
 /// In a join request: whether the node has had quorum ever since its last join.
 pub(crate) const KEPT_QUORUM: &str = "kept_quorum";
+/// Set in the join request of a controller that has not kept quorum, but has joined a DC before.
+pub(crate) const WAS_JOINED: &str = "was_joined";
 
 #[derive(Debug, Default)]
 pub(crate) struct JoinState {
@@ -162,6 +164,9 @@ impl MemberJoin<'_> {
             .with(crate::probe_queue::SUPPORTED, "true")
             .with(FEATURE_LIMIT, &self.fsm.max_feature_set().to_string())
             .with(KEPT_QUORUM, &self.nodes.has_kept_quorum().to_string());
+        if !self.nodes.has_kept_quorum() && self.state.has_joined {
+            request = request.with(WAS_JOINED, "true");
+        }
         let former = self.fsm.settled_feature_set();
         if former.has_schema_4_0() && former > self.fsm.feature_set() {
             request = request.with(FORMER_FEATURE_SET, &former.to_string());

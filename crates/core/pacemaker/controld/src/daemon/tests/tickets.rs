@@ -4,6 +4,10 @@ use super::kit::{Kit, join_request};
 
 /// The DC's requests about tickets, and its sync. n3 has the best CIB, and n2 has these tickets.
 fn requests(of_n2: &str, of_n3: &str, tickets: &'static str) -> Vec<&'static str> {
+    requests_with(of_n2, of_n3, [tickets, ""])
+}
+
+fn requests_with(of_n2: &str, of_n3: &str, tickets: [&'static str; 2]) -> Vec<&'static str> {
     let mut kit = Kit::new();
     kit.silent.extend([2, 3]);
     kit.tickets = tickets;
@@ -32,6 +36,23 @@ pub(super) fn the_quorate_partition_keeps_its_tickets() {
     assert_eq!(requests(kept, kept, granted), ["sync"]);
     assert_eq!(requests(lost, lost, granted), ["sync"]);
     assert_eq!(requests(kept, "", granted), ["sync"], "upstream reports nothing");
+}
+
+/// [CTRL-90]
+#[test]
+fn a_revocation_without_quorum_survives_the_join() {
+    let revoked = "<tickets><ticket_state id='t' granted='false' last-granted='7'/></tickets>";
+    let granted = "<tickets><ticket_state id='t' granted='true' last-granted='7'/></tickets>";
+    let renewed = "<tickets><ticket_state id='t' granted='true' last-granted='8'/></tickets>";
+    let lost = "kept_quorum='false' was_joined='true'";
+    assert_eq!(requests_with(lost, lost, [revoked, granted]), ["query", "write", "sync"]);
+    assert_eq!(requests_with(lost, lost, [revoked, renewed]), ["query", "sync"]);
+    assert_eq!(requests_with(lost, lost, [granted, revoked]), ["query", "sync"]);
+    let kept = "kept_quorum='true'";
+    assert_eq!(requests_with(lost, kept, [revoked, granted]), ["query", "write", "sync"]);
+    assert_eq!(requests_with(lost, kept, [granted, revoked]), ["query", "sync"]);
+    let replaced = ["query", "delete", "write", "write", "sync"];
+    assert_eq!(requests_with(kept, lost, [granted, revoked]), replaced);
 }
 
 #[test]
