@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use ha_xml::Document;
 use inspect::diagnosis::{Answer, Diagnosis, StartCounter, Subject};
-use sched_model::UnpackOptions;
+use sched_model::{Cluster, UnpackOptions};
 use serde::{Deserialize, Serialize};
 
 use super::{InspectError, cib, times};
@@ -74,7 +74,7 @@ impl fmt::Display for RepeatedStarts {
 /// Finds the last change of the resource or node `name` at or before `at`.
 pub(super) fn search(name: &str, at: Option<i64>) -> Result<Decisions, InspectError> {
     let (at, began, mut found) = (at.unwrap_or(i64::MAX), Instant::now(), Decisions::default());
-    let (mut is_newest, mut damaged, mut later_epoch) = (true, Vec::new(), None);
+    let (mut is_newest, mut damaged, mut later) = (true, Vec::new(), None);
     for (modified, file) in newest_first(Path::new(schedulerd::INPUT_DIR))?
         .into_iter()
         .filter(|(modified, _)| modified - WRITE_DELAY_S <= at)
@@ -98,11 +98,11 @@ pub(super) fn search(name: &str, at: Option<i64>) -> Result<Decisions, InspectEr
         let subjects = diagnosis.subjects(name);
         let changed: Vec<Subject> =
             subjects.iter().copied().filter(|it| diagnosis.is_changed(*it)).collect();
-        if later_epoch.is_some_and(|later| is_undone(&diagnosis, &changed, later)) {
+        if later.as_ref().is_some_and(|later| is_undone(&diagnosis, &changed, later)) {
             break;
         }
         if !changed.is_empty() {
-            later_epoch = Some(epoch(&input));
+            later = Some(Settings::of(diagnosis.plan()));
             diagnosis.find_changed_parameters(before(&file));
             if found.change.is_empty() {
                 found.repeated_starts = repeated_starts(&diagnosis, &changed, &file);
@@ -138,17 +138,31 @@ pub(super) fn search(name: &str, at: Option<i64>) -> Result<Decisions, InspectEr
     Ok(found)
 }
 
-fn epoch(cib: &Document) -> u64 {
-    cib.root().attr("epoch").and_then(|it| it.parse().ok()).unwrap_or(0)
+/// What an administrator has decided. A change of a ticket does not raise the epoch.
+#[derive(Debug, PartialEq, Eq)]
+struct Settings {
+    epoch: u64,
+    active_tickets: Vec<String>,
 }
 
-/// Whether a transition leaves the subjects stopped, and the configuration has changed before the
-/// one that starts them. That start then has a cause of its own.
-fn is_undone(diagnosis: &Diagnosis, subjects: &[Subject], later_epoch: u64) -> bool {
+impl Settings {
+    fn of(cluster: &Cluster) -> Self {
+        let epoch =
+            cluster.document.root().attr("epoch").and_then(|it| it.parse().ok()).unwrap_or(0);
+        let active = cluster.tickets.iter().filter(|(_, it)| it.granted && !it.standby);
+        let mut active_tickets = Vec::from_iter(active.map(|(name, _)| name.to_string()));
+        active_tickets.sort();
+        Self { epoch, active_tickets }
+    }
+}
+
+/// Whether a transition leaves the subjects stopped, and the settings have changed before the one
+/// that starts them. That start then has a cause of its own.
+fn is_undone(diagnosis: &Diagnosis, subjects: &[Subject], later: &Settings) -> bool {
     let plan = diagnosis.plan();
     let runs =
         |it: &Subject| matches!(it, Subject::Resource(rsc) if plan.final_node(*rsc).is_some());
-    epoch(&plan.document) != later_epoch && !subjects.iter().any(runs)
+    Settings::of(plan) != *later && !subjects.iter().any(runs)
 }
 
 fn repeated_starts(
@@ -219,9 +233,14 @@ mod tests {
 
     #[test]
     fn a_stop_does_not_explain_a_start_after_a_change_of_the_configuration() {
-        for (role, later_epoch, expected) in
-            [("Stopped", 8, true), ("Stopped", 7, false), ("Started", 8, false)]
-        {
+        for (role, epoch, ticket, expected) in [
+            ("Stopped", 8, None, true),
+            ("Stopped", 7, None, false),
+            ("Stopped", 7, Some("site"), true),
+            ("Started", 8, None, false),
+        ] {
+            let later =
+                Settings { epoch, active_tickets: Vec::from_iter(ticket.map(str::to_owned)) };
             let cib = format!(
                 "<cib epoch='7' have-quorum='1'><configuration><crm_config><cluster_property_set id='o'>\
                  <nvpair id='f' name='stonith-enabled' value='false'/></cluster_property_set></crm_config>\
@@ -232,11 +251,7 @@ mod tests {
             );
             let cib = Document::parse(cib.as_bytes()).unwrap();
             let diagnosis = Diagnosis::new(&cib, UnpackOptions::default()).unwrap();
-            assert_eq!(
-                is_undone(&diagnosis, &diagnosis.subjects("a"), later_epoch),
-                expected,
-                "{role}"
-            );
+            assert_eq!(is_undone(&diagnosis, &diagnosis.subjects("a"), &later), expected, "{role}");
         }
     }
 }

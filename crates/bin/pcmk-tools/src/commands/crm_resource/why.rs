@@ -197,6 +197,9 @@ fn findings(cluster: &Cluster, rsc: RscIdx, node: Option<NodeIdx>) -> (Vec<Strin
 /// Whether the node health strategy excludes `node`, or else all nodes on which the resource is
 /// allowed.
 fn is_unhealthy(cluster: &Cluster, rsc: RscIdx, node: Option<NodeIdx>) -> bool {
+    if pcmk_types::boolean::is_true(cluster[cluster.outermost(rsc)].meta("allow-unhealthy-nodes")) {
+        return false;
+    }
     match node {
         Some(node) => cluster.is_excluded_by_health(node),
         None => {
@@ -211,6 +214,22 @@ mod tests {
     use ha_xml::Document;
 
     use super::*;
+
+    #[test]
+    fn health_is_no_reason_for_a_resource_that_allows_unhealthy_nodes() {
+        let cib = "<cib><configuration><crm_config><cluster_property_set id='o'><nvpair id='s' \
+            name='node-health-strategy' value='migrate-on-red'/></cluster_property_set></crm_config>\
+            <nodes><node id='1' uname='n1'><instance_attributes id='i'><nvpair id='h' \
+            name='#health-x' value='red'/></instance_attributes></node></nodes><resources>\
+            <primitive id='a' class='lsb' type='a'><meta_attributes id='m'><nvpair id='u' \
+            name='allow-unhealthy-nodes' value='true'/></meta_attributes></primitive>\
+            <primitive id='b' class='lsb' type='b'/></resources></configuration><status>\
+            <node_state id='1' uname='n1' in_ccm='5' crmd='5' join='member'/></status></cib>";
+        let cluster =
+            Cluster::unpack(&Document::parse(cib.as_bytes()).unwrap(), 100, false).unwrap();
+        let found = ["a", "b"].map(|id| is_unhealthy(&cluster, cluster.find(id).unwrap(), None));
+        assert_eq!(found, [false, true]);
+    }
 
     #[test]
     fn a_group_counts_as_blocked_with_its_member() {

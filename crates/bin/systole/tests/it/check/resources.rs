@@ -56,6 +56,21 @@ fn storage() {
 }
 
 #[test]
+fn a_health_agent_that_bans_itself() {
+    let agent = &resource("pacemaker", "HealthCPU", "");
+    let strategy = r#"s|<nvpair [^>]*"stonith-enabled"|<nvpair id="hs" name="node-health-strategy" value="migrate-on-red"/>&|"#;
+    let allowed = r#"s|<clone id="xs">|&<meta_attributes id="xm"><nvpair id="xa" name="allow-unhealthy-nodes" value="true"/></meta_attributes>|"#;
+    assert_cases(
+        "check-health",
+        &[
+            (&[agent, CLONE], ""),
+            (&[agent, CLONE, strategy], "health-agent:x"),
+            (&[agent, CLONE, strategy, allowed], ""),
+        ],
+    );
+}
+
+#[test]
 fn a_remote_start_that_fences() {
     let remote = &resource("pacemaker", "remote", "");
     let default = r#"s|</configuration>|<op_defaults><meta_attributes id="od"><nvpair id="of" name="on-fail" value="fence"/></meta_attributes></op_defaults>&|"#;
@@ -128,6 +143,7 @@ fn a_standby_site_waits_for_its_ticket() {
             (&[ticket], ""),
             (&[ticket, granted, "/ticket_state/s/true/false/"], ""),
             (&[promotable, ticket, role], ""),
+            (&[promotable, ticket, role, r#"s/ticket="a"/& loss-policy="stop"/"#], ""),
             (&[promotable, ticket, role, granted], "resource-down:web"),
         ],
     );

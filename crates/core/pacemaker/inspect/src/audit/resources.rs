@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use pcmk_types::boolean::is_true;
+use sched_model::options::HealthStrategy;
 use scheduler::Plan;
 
 use crate::audit::primitives::Primitive;
@@ -22,12 +24,30 @@ pub(crate) fn check(
         }
         operations::check(plan, primitive, report);
         storage::check(plan, primitive, report);
+        check_health_agent(plan, primitive, report);
     }
     let undescribed: BTreeSet<&String> =
         all.iter().filter(|it| it.description.is_none()).map(|it| &it.agent).collect();
     report.not_checked.extend(undescribed.iter().map(|agent| {
         format!("the parameters and the timeouts for {agent}: it has no metadata on this machine")
     }));
+}
+
+/// An agent that reports a node as unhealthy must keep running there to report its recovery.
+fn check_health_agent(plan: &Plan, primitive: &Primitive<'_>, report: &mut Report) {
+    let sets_health = primitive.has_type(&["HealthCPU", "HealthIOWait", "HealthSMART"])
+        || primitive.has_type(&["SysInfo"]) && primitive.param("min_disk_free").is_some();
+    let top = &plan[plan.outermost(primitive.rsc)];
+    let bans = !matches!(plan.options.health, HealthStrategy::None | HealthStrategy::Custom);
+    if sets_health && bans && !is_true(top.meta("allow-unhealthy-nodes")) {
+        let id = &primitive.def.id;
+        let message = format!(
+            "{id} is stopped on a node that it reports as unhealthy, so it cannot report that \
+             node's recovery."
+        );
+        let step = format!("Set the meta-attribute allow-unhealthy-nodes=true on {}.", top.id);
+        report.warn("health-agent", id, message, &step);
+    }
 }
 
 fn check_installed(evidence: &Evidence, primitive: &Primitive<'_>, report: &mut Report) {

@@ -32,6 +32,8 @@ impl AwaitingTicket {
                 Some(_) => is_promoted(constraint.attr("rsc-role")),
                 None => constraint.elements().all(|set| is_promoted(set.attr("role"))),
             };
+            // That policy also keeps the unpromoted instances from running.
+            let only_promotion = only_promotion && constraint.attr("loss-policy") != Some("stop");
             let ids: Vec<&str> = references(constraint).collect();
             for rsc in ids.iter().flat_map(|id| resolve(plan, id)) {
                 found.to_promote.insert(rsc);

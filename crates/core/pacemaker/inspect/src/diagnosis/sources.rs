@@ -76,9 +76,10 @@ impl Diagnosis {
         scopes.retain(|set| !self.is_out_of_date(*set));
         let is_mentioned = |pair: &NodeRef<'_>| match pair.attr("name") {
             Some("shutdown") if pair.attr("value") == Some("0") => false,
-            Some(name) => {
-                names.contains(&name) || (cause.kind == "health" && name.starts_with("#health"))
+            Some(name) if cause.kind == "health" && name.starts_with("#health") => {
+                !pair.attr("value").is_some_and(|it| it.eq_ignore_ascii_case("green"))
             }
+            Some(name) => names.contains(&name),
             None => false,
         };
         let pairs = scopes.into_iter().flat_map(NodeRef::elements).filter(is_mentioned);

@@ -123,7 +123,13 @@ impl Plan {
             _ if cause.takes_nodes => format!("{text} on {nodes}"),
             _ => text.clone(),
         };
-        Cause { text, ..cause.clone() }
+        let described = Cause { text, ..cause.clone() };
+        if cause.kind != "health" {
+            return described;
+        }
+        // The health of all nodes has one text, so the recorded cause may cite another node.
+        let uncited = Cause { origins: Vec::new(), ..described };
+        obstacle.nodes.iter().fold(uncited, |cause, node| cause.with_node_origin(self, *node))
     }
 
     pub(super) fn describe_colocation(

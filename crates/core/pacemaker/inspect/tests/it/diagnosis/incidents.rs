@@ -450,6 +450,19 @@ fn a_lost_node_is_no_cause_for_a_resource_without_its_ticket() {
 }
 
 #[test]
+fn only_the_attributes_of_an_unhealthy_node_are_cited() {
+    let health = |node: &str, values| pairs("instance_attributes", node, values).replace("-#", "-");
+    let strategy = pairs("cluster_property_set", "h", "node-health-strategy=migrate-on-red");
+    let Staged(cib) = Staged::running(&primitive("db", ""), &location("db", "n1", "100"))
+        .with("crm_config", &strategy)
+        .with("1", &health("h1", "#health-cpu=green #health-disk=red"));
+    let diagnosis = diagnose(&cib);
+    let causes = diagnosis.explain(diagnosis.subjects("db")[0]).causes;
+    let cited = String::from_iter(causes.iter().flat_map(|it| &it.sources).map(|it| &*it.text));
+    assert_says(&cited, &["#health-disk"], &["#health-cpu"]);
+}
+
+#[test]
 fn an_orphan_cites_only_the_node_on_which_it_is_active() {
     let Staged(mut cib) = Staged::running(&primitive("db", ""), &location("db", "n2", "100"));
     for tag in ["primitive", "rsc_location"] {
