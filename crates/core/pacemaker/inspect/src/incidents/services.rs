@@ -5,6 +5,7 @@
 //! the service [JOURNAL-5].
 
 mod initial;
+mod migrations;
 mod remotes;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -138,6 +139,8 @@ pub(super) struct Services {
     listed_ms: BTreeMap<String, i64>,
     /// By node and resource, when a monitor that is about to report last had another result.
     previous_runs: BTreeMap<(String, String), i64>,
+    /// By instance, the source and the end of a `migrate_to` that no arrival or start has followed.
+    departures: BTreeMap<String, (String, i64)>,
 }
 
 impl Services {
@@ -285,19 +288,21 @@ impl Services {
             (Task::Start | Task::MigrateFrom, _) => (serving, promoted),
             (Task::Promote, _) => (serving, serving),
             (Task::Demote, _) => (self.presence(action, false), None),
+            (Task::MigrateTo, _) => return self.on_departure(now, action),
             _ => return,
         };
         if task == Task::MigrateFrom && !has_failed {
-            for outage in self.outages_of(&action.resource) {
-                let outage = &mut self.outages[outage];
-                outage.is_migration = outage.began.time_ms >= began_ms;
-            }
+            self.on_arrival(began_ms, action);
         }
         if task == Task::Monitor && has_failed {
             self.backdate_outages(action, healthy);
         }
         self.set_role(now, action, true, promoted, healthy);
         self.set_role(now, action, false, started, healthy);
+        self.leave_source(&action.resource);
+        if task == Task::Start {
+            self.departures.remove(&action.resource);
+        }
         if has_failed {
             self.follow_failed_connection(now, action, healthy);
         }
@@ -465,6 +470,7 @@ impl Services {
         presence: Option<Presence>,
         healthy: Healthy,
     ) {
+        let healthy = self.before_departure(node, instance, healthy);
         let service = self.services.entry(id.clone()).or_default();
         service.is_removed &= !(service.holders.is_empty() && presence.is_some());
         let key = (node.to_owned(), instance.to_owned());

@@ -296,6 +296,23 @@ fn a_live_migration_is_no_outage_even_if_its_result_is_recorded_late() {
 }
 
 #[test]
+fn an_outage_does_not_wait_for_the_stop_on_a_migrations_source() {
+    for has_arrived in [true, false] {
+        let mut journals = Journals::with_web_on_n2();
+        journals.action(10, "n2", "migrate_to", ocf::OK);
+        if has_arrived {
+            journals.action(12, "n1", "migrate_from", ocf::OK);
+            journals.action(14, "n1", "stop", ocf::OK);
+        }
+        journals.action(30, "n2", "stop", ocf::OK);
+        journals.action(32, "n2", "start", ocf::OK);
+        let incidents = journals.incidents();
+        let longest = incidents.iter().flat_map(|it| &it.services).map(|it| it.max_ms).max();
+        assert!(longest.flatten() > Some(17_000), "{has_arrived}: {longest:?}");
+    }
+}
+
+#[test]
 fn a_node_that_leaves_and_joins_while_the_first_rings_merge_is_not_lost() {
     let lost_nodes = |second_change_s| {
         let (mut journals, n2) =

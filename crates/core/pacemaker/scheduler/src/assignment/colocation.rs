@@ -401,7 +401,7 @@ impl Assigner<'_> {
             }
             inner.colocation = Some(index);
             inner.factor = chain_factor(walk.factor, score);
-            inner.has_pins = walk.keeps_pins(score);
+            inner.has_pins = walk.keeps_pins(score) && !self.leaves_promoted_role(walk, index);
             let other = if walk.follows_primaries { primary } else { dependent };
             self.add_colocated_scores(other, &mut inner);
         }

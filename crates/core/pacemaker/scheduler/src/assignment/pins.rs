@@ -22,6 +22,18 @@ impl Assigner<'_> {
                 && (!is_ranking || colocation.primary_role == Role::Promoted)
     }
 
+    /// Whether a walk has reached a clone's promoted role, and goes on to a dependent that may run
+    /// with any of its instances.
+    pub(super) fn leaves_promoted_role(&self, walk: &ScoreWalk, next: ColocationIdx) -> bool {
+        let next = &self.colocations[next];
+        !(self.cluster.pins.is_empty() || walk.follows_primaries)
+            && walk
+                .colocation
+                .is_some_and(|it| self.colocations[it].dependent_role == Role::Promoted)
+            && next.primary_role != Role::Promoted
+            && self.cluster.outermost(next.dependent) != self.cluster.outermost(next.primary)
+    }
+
     /// Whether the scores of a resource rank instances for promotion.
     pub(super) fn is_ranking(&self, target: RscIdx) -> bool {
         self.cluster[target].kind() == ResourceKind::Clone

@@ -241,6 +241,27 @@ fn an_unmanaged_dependent_does_not_attract_the_promotion() {
 
 /// [SCHED-139]
 #[test]
+fn an_unmanaged_dependent_does_not_repel_what_avoids_the_promotion() {
+    let small = without_probes(2)
+        .resource(&clone("dbs", &[("promotable", "true")], &primitive("db", &[], "")))
+        .primitive("backup", &[("resource-stickiness", "100")], "")
+        .primitive("app", &[("is-managed", "false")], "")
+        .constraint(
+            "<rsc_colocation id='a' rsc='dbs' rsc-role='Promoted' with-rsc='backup' \
+             score='-INFINITY'/><rsc_colocation id='b' rsc='app' with-rsc='dbs' score='INFINITY'/>",
+        )
+        .attribute(0, "master-db", "10")
+        .attribute(1, "master-db", "5")
+        .ran(0, "db", "promote", 0)
+        .ran(1, "db", "start", 0)
+        .ran(1, "backup", "start", 0)
+        .ran(1, "app", "start", 0);
+    assert!(does(&small, "backup_stop_0"), "{:?}", small.actions());
+    assert_eq!(small.status(PLANNED).actions(), [""; 0]);
+}
+
+/// [SCHED-139]
+#[test]
 fn an_unmanaged_dependent_binds_only_a_mandatory_primary() {
     for (score, moves) in [("50", false), ("INFINITY", true)] {
         let small = without_probes(2)
