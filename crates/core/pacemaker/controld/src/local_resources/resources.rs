@@ -288,6 +288,8 @@ impl LocalResources {
         if self.is_forgotten_monitor(&op) {
             let text = format!("Cancelling {}, which a previous host has started", op.op_key());
             self.log(Level::Info, text);
+            // A result from before the probe may have left an entry, which shows it as active.
+            self.delete_entry(&op.rsc, &op.op_key(), op.call_id);
             return self.link.cancel(&mut self.out, &op);
         }
         self.on_result(now, op, None, None);

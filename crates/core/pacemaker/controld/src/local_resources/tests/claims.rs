@@ -255,6 +255,8 @@ fn a_previous_hosts_monitor_is_cancelled_after_the_role_has_changed() {
     bench.exit_agent(0);
     let outputs = bench.outputs();
     assert!(outputs.iter().all(|line| !line.contains("last_failure")), "{outputs:?}");
+    let deletes_entry = |line: &String| line.contains("_monitor_17000' and @call-id=");
+    assert!(outputs.iter().any(deletes_entry), "{outputs:?}");
     bench.advance(60_000);
     assert!(bench.agents.is_empty());
 }

@@ -395,6 +395,7 @@ const RARE_SITUATIONS: &[(u64, &str)] = &[
     (173_738, "[PLAN-15] a migration's source thaws after the stop on its target"),
     (173_209, "[MIGRATE-3] a migrated instance is promoted after a restart for an edit"),
     (151_597, "a second fencing switches both feeds off before the node boots"),
+    (365_450, "[REM-33] a previous host's monitor reports before the new host's probe"),
     (50_767_080_487, "[SCHED-66] the restart of a demoted instance is blocked"),
     (782_557_089_665, "[CLAIM-1] the DC is fenced during the stop on a migration's target"),
     (782_557_074_038, "[SCHED-69] a prerequisite's unfencing always fails"),
