@@ -16,6 +16,7 @@ use crate::cluster::Cluster;
 use crate::flags::RscFlags;
 use crate::history::{EntryId, RscHistory};
 use crate::ids::{NodeIdx, RscIdx};
+use crate::reasons::Cause;
 use crate::role::{MultiplyActive, Role};
 
 /// The names of a migration's source and target nodes.
@@ -259,7 +260,7 @@ impl Cluster {
             // The target has yet to be probed, and the probe will show its state.
             if !source_newer && target.is_some_and(|it| self.is_presumed_empty(&id, it)) {
                 self[rsc].unprobed_target = target;
-                self.fail_migration(op);
+                self.lose_migration(op, &migration_ends);
             }
             return;
         }
@@ -271,7 +272,7 @@ impl Cluster {
             }
             self.add_running(rsc, target, false);
         } else if !source_newer {
-            self.fail_migration(op);
+            self.lose_migration(op, &migration_ends);
         }
     }
 
@@ -285,6 +286,18 @@ impl Cluster {
         self.verdict.is_planned
             && entries.next().is_none()
             && (is_probed || self.verdict.idle_nodes.contains(&*node.name))
+    }
+
+    /// Fails a migration whose `migrate_to` has succeeded, although no action has failed.
+    fn lose_migration(&mut self, op: &RecordedOp, ends: &MigrationEnds) {
+        self.fail_migration(op);
+        self.set_cause(|cluster| {
+            let MigrationEnds { source, target } = ends;
+            let text = format!("it has left {source} for {target}, and is not known to run there");
+            let entry = cluster.histories[op.entry].id().unwrap_or_default();
+            Cause::new("failure", text).with_history_origin(source, entry)
+        });
+        self.record_failure_cause(op.rsc, op.node);
     }
 
     fn fail_migration(&mut self, op: &RecordedOp) {

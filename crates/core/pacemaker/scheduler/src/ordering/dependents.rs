@@ -151,7 +151,10 @@ fn skip_unrunnable_fencing(cluster: &mut Cluster, then: ActionIdx, input: usize)
     let fencing = &cluster.actions[cluster.actions[then].before[input].action];
     let clone = cluster.actions[then].rsc.filter(|it| has_instances(cluster, *it));
     let (Some(clone), Some(guest)) = (clone, fencing.node) else { return };
-    if fencing.task != Task::Stonith || fencing.is(RUNNABLE) || !cluster.is_guest(guest) {
+    // A container on a remote node cannot be stopped without the connection to that node.
+    let hosts = cluster.guest_container(guest).into_iter().flat_map(|it| &cluster[it].running_on);
+    let can_run = fencing.is(RUNNABLE) && hosts.copied().all(|it| !stays_disconnected(cluster, it));
+    if fencing.task != Task::Stonith || can_run || !cluster.is_guest(guest) {
         return;
     }
     cluster.actions[then].before[input].relation = OrderingFlags::empty();

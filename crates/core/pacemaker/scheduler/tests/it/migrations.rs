@@ -53,6 +53,8 @@ fn a_resource_is_recovered_if_the_probe_misses_it_on_its_target() {
 fn no_dependent_starts_beside_a_resource_that_has_left_for_an_idle_node() {
     let small = left_for_a_rebooted_node("stop", "<planner idle-nodes='two'/>");
     assert_sequence(&small, &["vm_stop_0", "vm_start_0", "top_start_0"]);
+    let answer = &text(&small, "vm")[0];
+    assert!(answer.contains("it has left one for two"), "{answer}");
 }
 
 #[test]

@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use cib_status::{Entry, add, set};
 use ha_xml::{Document, NodeId, NodeRef};
 use inspect::diagnosis::{Cause, Diagnosis, Source, Subject};
+use pcmk_types::Task;
 use pcmk_types::key::clone_strip;
 use sched_model::{Role, RscFlags, RscIdx};
 
@@ -168,6 +169,10 @@ fn undo_source(cib: &mut Document, source: &Source) {
                 cib.remove(constraint).unwrap();
             }
             Some("nvpair" | "rsc_location" | "rsc_colocation" | "rsc_order" | "rsc_ticket") => {
+                cib.remove(id).unwrap();
+            }
+            // The migration that has lost the resource has never begun.
+            None if Entry(cib.node(id)).is_success_of(&Task::MigrateTo) => {
                 cib.remove(id).unwrap();
             }
             None => {

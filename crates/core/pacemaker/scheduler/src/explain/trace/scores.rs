@@ -93,8 +93,11 @@ impl<'a> Inquiry<'a> {
             open.retain(|node| plan.is_available(*node) && !self.is_allowed(rsc, *node));
             for mut obstacle in plan.obstacles(&reports.iter().collect::<Vec<_>>()) {
                 open.retain(|node| !obstacle.nodes.contains(node));
+                // A ban from after the assignment concerns only the promotion.
+                let mut steps = reports.iter().flat_map(|it| &it.steps);
                 is_banned_everywhere |= obstacle.is_ban
                     && obstacle.cause.colocation.is_none()
+                    && steps.any(|step| step.cause.text == obstacle.cause.text)
                     && plan
                         .node_order
                         .iter()

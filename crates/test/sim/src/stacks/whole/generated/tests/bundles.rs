@@ -20,6 +20,7 @@ fn the_guarantees_hold_with_bundles() {
         (13438, "[PLAN-7] a monitor fails on a remote node whose clock is behind its new host's"),
         (14025, "the demotion of a replica on a lost node is blocked by shutdown-lock"),
         (13646, "[SCHED-140] the container of the promoted replica cannot be stopped"),
+        (15276, "[SCHED-19] a replica's remote node is lost with its host and the quorum"),
         (10465, "[SCHED-22] a bundle is interleaved with the promotion of another"),
         (11460, "[SCHED-22] a promotable clone is interleaved with a bundle"),
     ] {
