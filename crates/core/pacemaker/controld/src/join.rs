@@ -16,6 +16,7 @@ use crate::message::{CrmMessage, Header, system};
 use crate::nodes::status::{Fields, node_state};
 use crate::nodes::{Expected, Nodes};
 use crate::options::Options;
+use crate::revocations::{self, Revocations};
 use crate::runtime::{Exit, Runtime, Timer};
 use crate::xml::{add, element, set_root};
 
@@ -29,8 +30,8 @@ pub(crate) const WAS_FENCED: &str = "was_fenced";
 pub(crate) const IS_COMPLETE: &str = "history_is_complete";
 /// In a join request: whether the node has had quorum ever since its last join.
 pub(crate) const KEPT_QUORUM: &str = "kept_quorum";
-/// Set in the join request of a controller that has not kept quorum, but has joined a DC before.
-pub(crate) const WAS_JOINED: &str = "was_joined";
+/// In a join request: the [`Revocations`] of a node that has been active without quorum.
+pub(crate) const REVOKED_TICKETS: &str = "revoked_tickets";
 
 #[derive(Debug, Default)]
 pub(crate) struct JoinState {
@@ -41,9 +42,17 @@ pub(crate) struct JoinState {
     generation_call: Option<i32>,
     /// The IDs of the set and the `nvpair` that hold this node's `standby` attribute.
     standby_ids: Option<(String, String)>,
+    /// What the next join request reports.
+    revocations: Revocations,
 }
 
 impl JoinState {
+    /// Takes the reply to [`Purpose::OwnTickets`].
+    pub(crate) fn on_tickets(&mut self, reply: &CibReply) {
+        let tickets = reply.output().filter(|_| reply.is_ok());
+        self.revocations = tickets.map(Revocations::read).unwrap_or_default();
+    }
+
     pub(crate) fn has_joined(&self) -> bool {
         self.has_joined
     }
@@ -132,6 +141,10 @@ impl MemberJoin<'_> {
             if self.state.start_state.is_some() && !self.state.has_joined {
                 self.cib.send(self.rt, CibRequest::query("nodes"), Purpose::Standby);
             }
+            self.state.revocations = Revocations::default();
+            if self.state.has_joined && !self.nodes.has_kept_quorum() {
+                self.cib.send(self.rt, revocations::query(), Purpose::OwnTickets);
+            }
             let purpose = Purpose::Generation(offer.attr("join_id").unwrap_or_default().to_owned());
             let call = self.cib.send(self.rt, CibRequest::query_root(), purpose);
             self.state.generation_call = Some(call);
@@ -164,8 +177,8 @@ impl MemberJoin<'_> {
             .with(crate::probe_queue::SUPPORTED, "true")
             .with(FEATURE_LIMIT, &self.fsm.max_feature_set().to_string())
             .with(KEPT_QUORUM, &self.nodes.has_kept_quorum().to_string());
-        if !self.nodes.has_kept_quorum() && self.state.has_joined {
-            request = request.with(WAS_JOINED, "true");
+        if !self.state.revocations.is_empty() {
+            request = request.with(REVOKED_TICKETS, &self.state.revocations.to_string());
         }
         let former = self.fsm.settled_feature_set();
         if former.has_schema_4_0() && former > self.fsm.feature_set() {

@@ -44,6 +44,7 @@ mod queries;
 mod reconcile;
 mod record;
 mod remote;
+mod revocations;
 mod roll_call;
 mod route;
 mod runtime;

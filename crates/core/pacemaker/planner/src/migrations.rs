@@ -142,7 +142,10 @@ pub(crate) fn drop_unfinished_on_source(input: &mut Document) {
         });
         // After a refresh, only a probe shows the arrival.
         let was_found = source.last().is_some_and(is_failed_probe)
-            && arrival.is_some_and(|it| it.is_probe() && it.rc() == Some(ocf::OK));
+            && !source.entries().any(|it| it.is_recurring() && it.call_id() > migrate_to.call_id())
+            && arrival.is_some_and(|it| {
+                it.is_probe() && it.rc() == Some(ocf::OK) && follows(it, *migrate_to)
+            });
         source.last().is_some_and(is_unfinished)
             && migrate_to.is_success_of(&Task::MigrateTo)
             && (has_arrived || was_found)
@@ -456,7 +459,8 @@ pub(crate) mod tests {
             (stop, "monitor", 0, false),
         ] {
             let leaves = LEAVES.replace("on_node", "migrate_source='n1' on_node");
-            let result = format!("'0' interval='0' rc-code='{arrival}' call-id='4'");
+            let result =
+                format!("'0' interval='0' rc-code='{arrival}' call-id='4' last-rc-change='8'");
             let arrives = ARRIVES.replace("'-1'", &result).replace("migrate_from", task);
             let cib = format!(
                 "<cib><status><node_state uname='n1'><lrm><lrm_resources><lrm_resource id='vm'>\

@@ -173,6 +173,7 @@ impl Controller {
                 self.options.follow(rt, cib, fsm.feature_set());
                 self.member_join().on_generation(&round, reply);
             }
+            Purpose::OwnTickets => self.join.on_tickets(reply),
             Purpose::Standby => self.join.on_standby_query(nodes, reply),
             Purpose::Tickets(source) => self.dc_join().on_tickets(&source, reply),
             Purpose::SchedulerInput => self.scheduler().on_input(reply),

@@ -47,7 +47,8 @@ pub(crate) struct JoinRound {
     id: i32,
     admission: Admission,
     partitions: Partitions,
-    ticket_queries: tickets::TicketQueries,
+    /// The call ID and the node of the query of ticket states for which the sync waits.
+    ticket_query: Option<(i32, String)>,
     /// The tie for which a node was asked to raise its epoch since the last sync.
     epoch_tie: Option<partitions::Tie>,
     /// The end of `join-integration-timeout`.
@@ -126,7 +127,7 @@ impl DcJoin<'_> {
         self.rt.log(Level::Debug, format!("Starting new join round join-{}", self.round.id));
         self.nodes.roster_mut().reset_joins();
         self.round.admission.start_round();
-        (self.round.partitions, self.round.ticket_queries) = Default::default();
+        (self.round.partitions, self.round.ticket_query) = (Partitions::default(), None);
         self.fsm.unset_dc(self.rt);
         for peer in self.nodes.peers() {
             self.offer(&peer, false);

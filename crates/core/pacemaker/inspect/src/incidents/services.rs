@@ -300,7 +300,7 @@ impl Services {
         self.set_role(now, action, true, promoted, healthy);
         self.set_role(now, action, false, started, healthy);
         self.leave_source(&action.resource);
-        if task == Task::Start {
+        if task == Task::Start || task == Task::Monitor && started == serving {
             self.departures.remove(&action.resource);
         }
         if has_failed {

@@ -153,7 +153,10 @@ impl Cluster {
             && entries.any(|entry| {
                 let recorded = &self.histories[entry];
                 (&recorded.task, recorded.interval_ms) == (&Some(Task::Monitor), 0)
-                    && recorded.rc == Some(ocf::NOT_RUNNING)
+                    && matches!(
+                        recorded.rc,
+                        Some(ocf::NOT_RUNNING | ocf::NOT_INSTALLED | ocf::INVALID_PARAM)
+                    )
                     && self.histories.compare(entry, migrate_to, true).is_gt()
             })
     }
@@ -258,7 +261,9 @@ impl Cluster {
         let online = target.is_some_and(|target| self.is_reachable_end(target));
         if online && self.is_unknown_on(&id, &migration_ends.target) {
             // The target has yet to be probed, and the probe will show its state.
-            if !source_newer && target.is_some_and(|it| self.is_presumed_empty(&id, it)) {
+            if self.is_last_action(&id, &migration_ends.source, entry)
+                && target.is_some_and(|it| self.is_presumed_empty(&id, it))
+            {
                 self[rsc].unprobed_target = target;
                 self.lose_migration(op, &migration_ends);
             }
@@ -274,6 +279,13 @@ impl Cluster {
         } else if !source_newer {
             self.lose_migration(op, &migration_ends);
         }
+    }
+
+    /// Whether nothing follows an entry in its node's history. A probe may have replaced the entry
+    /// of a later start or stop.
+    fn is_last_action(&self, rsc: &str, node: &str, entry: EntryId) -> bool {
+        let mut entries = self.histories.for_resource(node, rsc).flat_map(RscHistory::entries);
+        !entries.any(|it| it != entry && self.histories.compare(it, entry, true).is_gt())
     }
 
     /// [MIGRATE-12] Whether a migration's target is idle, or gets a probe in this transition that

@@ -9,8 +9,12 @@ use pcmk_types::Task;
 use sched_model::{ActionFlags, ActionIdx, Cluster, OrderingFlags};
 
 use super::moves::{actions_after, fencings};
-use crate::common::graph_filter::belongs_in_graph;
+use crate::common::graph_filter::{belongs_in_graph, input_belongs_in_graph};
 use crate::constraints::TicketConstraints;
+
+/// The graph would omit a plain order after the stop of a group or clone that could migrate.
+const INHERITED: OrderingFlags =
+    OrderingFlags::ORDERED.union(OrderingFlags::FIRST_IMPLIES_THEN_GRAPHED);
 
 /// Releases those stops and demotions, and the ones that must precede them on reachable nodes. All
 /// other actions keep waiting.
@@ -63,8 +67,11 @@ fn bypass_inputs(
 ) -> Vec<ActionIdx> {
     let (mut worklist, mut skipped, mut kept) = (vec![then], BTreeSet::new(), BTreeSet::new());
     while let Some(idx) = worklist.pop() {
-        for input in cluster.actions[idx].before.iter().filter(|it| !it.relation.is_empty()) {
-            let first = input.action;
+        for input in 0..cluster.actions[idx].before.len() {
+            if !input_belongs_in_graph(cluster, idx, input) {
+                continue;
+            }
+            let first = cluster.actions[idx].before[input].action;
             if waiting.contains(&first) && !can_precede_fencing(cluster, first) {
                 worklist.extend(skipped.insert(first).then_some(first));
             } else if belongs_in_graph(cluster, first) && cluster.actions[idx].task != Task::Stonith
@@ -79,7 +86,7 @@ fn bypass_inputs(
         }
     }
     for first in &kept {
-        super::order_unless_loop(cluster, *first, then);
+        cluster.actions.order_fully(*first, then, INHERITED);
     }
     kept.intersection(waiting).copied().collect()
 }
@@ -89,7 +96,8 @@ fn bypass_inputs(
 fn can_precede_fencing(cluster: &Cluster, idx: ActionIdx) -> bool {
     let action = &cluster.actions[idx];
     let is_of_collective = action.rsc.is_some_and(|rsc| !cluster[rsc].children.is_empty());
-    let is_executed = !action.is(ActionFlags::PSEUDO)
+    // The stop of a migrating resource must follow its migration.
+    let is_executed = !action.flags.intersects(ActionFlags::PSEUDO | ActionFlags::MIGRATABLE)
         && action.node.is_some_and(|node| cluster[node].online && !cluster[node].unclean);
     let takes_down = matches!(action.task, Task::Stop | Task::Demote | Task::Cancel)
         || ["pre_notify_stop_0", "pre_notify_demote_0"].iter().any(|it| action.key.ends_with(it));

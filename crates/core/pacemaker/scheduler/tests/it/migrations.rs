@@ -48,6 +48,22 @@ fn a_resource_is_recovered_if_the_probe_misses_it_on_its_target() {
     assert_sequence(&left_for_a_rebooted_node("start", PLANNED), &sequence);
 }
 
+/// [MIGRATE-12] A probe on node one has replaced the entry that followed the migration.
+#[test]
+fn an_old_migration_to_an_idle_node_restarts_nothing() {
+    for (rc, holder) in [(0, None), (5, Some(2))] {
+        let migrate_to = "<lrm_rsc_op id='vm_migrate_to_0' operation='migrate_to' interval='0' \
+            call-id='0' rc-code='0' op-status='0' migrate_source='one' migrate_target='two' \
+            last-rc-change='1699990000' transition-key='1:0:0:x'/></lrm_resource>";
+        let small = without_probes(3)
+            .primitive("vm", &[MIGRATABLE, ("resource-stickiness", "9")], "")
+            .history(0, entry("vm", "monitor", rc).replace("</lrm_resource>", migrate_to))
+            .status("<planner idle-nodes='two'/>");
+        let small = holder.into_iter().fold(small, |small, node| small.ran(node, "vm", "start", 0));
+        assert_eq!(small.actions(), [""; 0], "{rc}");
+    }
+}
+
 /// [MIGRATE-12]
 #[test]
 fn no_dependent_starts_beside_a_resource_that_has_left_for_an_idle_node() {

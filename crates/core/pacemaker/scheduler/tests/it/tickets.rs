@@ -4,7 +4,7 @@ use crate::cluster::{LOST, TestCluster, primitive};
 use crate::guests::with_fencing;
 use crate::orders::{assert_sequence, is_sequence};
 use crate::planned::{PLANNED, collective, without_probes};
-use crate::roles::does;
+use crate::roles::{ban, does};
 use crate::summaries::text;
 
 fn needs(rsc: &str, ticket: &str, policy: &str) -> String {
@@ -64,6 +64,30 @@ fn the_resources_of_a_lost_ticket_stop_after_a_failed_fencing() {
     assert_eq!(waiting(failed), [false, false, true, true, true]);
     assert_sequence(&with_lost_node(failed), &["near_stop_0", "base_stop_0"]);
     assert_sequence(&with_lost_node(failed), &["dbs_confirmed-pre_notify_stop_0", "db_stop_0"]);
+}
+
+/// [SCHED-141]
+#[test]
+fn a_failed_fencing_keeps_the_order_of_what_runs_on_healthy_nodes() {
+    let order = |first: &str, then: &str, kind: &str| {
+        format!("<rsc_order id='{then}-after' first='{first}' then='{then}' kind='{kind}'/>")
+    };
+    let small = with_fencing(TestCluster::of(3))
+        .option("enable-startup-probes", "false")
+        .primitive("base", &[], "")
+        .resource(&collective("group", "g", &[], &primitive("far", &[], "")))
+        .primitive("top", &[], "")
+        .primitive("vm", &[("allow-migrate", "true")], "")
+        .constraint(&(needs("base", "a", "stop") + &ban("vm", "one")))
+        .constraint(&(order("base", "g", "Mandatory") + &order("g", "top", "Mandatory")))
+        .constraint(&order("base", "vm", "Optional"))
+        .ran(2, "far", "start", 0)
+        .state(2, LOST)
+        .status("<planner idle-nodes='' failed-fencings='three'/>");
+    let small = ["base", "top", "vm"].iter().fold(small, |small, id| small.ran(0, id, "start", 0));
+    assert!(!is_sequence(&small, &["stonith-three-reboot", "base_stop_0"]));
+    assert_sequence(&small, &["top_stop_0", "base_stop_0"]);
+    assert_sequence(&small, &["vm_migrate_to_0", "vm_migrate_from_0", "vm_stop_0"]);
 }
 
 /// [SCHED-85]

@@ -106,8 +106,8 @@ pub(super) struct Kit {
     pub(super) configuration: &'static str,
     /// The `<lrm_resource>` that a query of a node's active resources finds.
     pub(super) shown_history: String,
-    /// The answers to a query of the ticket states: that of any other node, and that of n3.
-    pub(super) tickets: [&'static str; 2],
+    /// The answer to a query of the ticket states.
+    pub(super) tickets: &'static str,
     /// Builds the peers' join confirmations from the round's number.
     pub(super) confirmation: Option<Confirmation>,
     plans: u32,
@@ -182,7 +182,7 @@ impl Kit {
             states: String::new(),
             configuration: "<crm_config/><resources/>",
             shown_history: String::new(),
-            tickets: [""; 2],
+            tickets: "",
             confirmation: None,
             plans: 0,
             calls: 0,
@@ -519,9 +519,7 @@ impl Kit {
             Some("cib_query") if text.contains("cib_section=\"nodes\"") => NODES,
             Some("cib_query") if text.contains("@in_ccm") => &*self.states,
             Some("cib_query") if text.contains("/lrm_resource[") => &*self.shown_history,
-            Some("cib_query") if text.contains("/tickets") => {
-                self.tickets[usize::from(text.contains("cib_host=\"n3\""))]
-            }
+            Some("cib_query") if text.contains("/tickets") => self.tickets,
             Some("cib_query") if text.contains("cib_section=\"status\"") => &status,
             Some("cib_query") => delta.as_ref().unwrap_or(&whole),
             _ => "",

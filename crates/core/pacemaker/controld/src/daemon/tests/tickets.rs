@@ -1,13 +1,9 @@
 //! The ticket states that a join leaves in the CIB.
 
-use super::kit::{Kit, join_request};
+use super::kit::{Kit, join_request, message};
 
 /// The DC's requests about tickets, and its sync. n3 has the best CIB, and n2 has these tickets.
 fn requests(of_n2: &str, of_n3: &str, tickets: &'static str) -> Vec<&'static str> {
-    requests_with(of_n2, of_n3, [tickets, ""])
-}
-
-fn requests_with(of_n2: &str, of_n3: &str, tickets: [&'static str; 2]) -> Vec<&'static str> {
     let mut kit = Kit::new();
     kit.silent.extend([2, 3]);
     kit.tickets = tickets;
@@ -41,18 +37,28 @@ pub(super) fn the_quorate_partition_keeps_its_tickets() {
 /// [CTRL-90]
 #[test]
 fn a_revocation_without_quorum_survives_the_join() {
-    let revoked = "<tickets><ticket_state id='t' granted='false' last-granted='7'/></tickets>";
     let granted = "<tickets><ticket_state id='t' granted='true' last-granted='7'/></tickets>";
-    let renewed = "<tickets><ticket_state id='t' granted='true' last-granted='8'/></tickets>";
-    let lost = "kept_quorum='false' was_joined='true'";
-    assert_eq!(requests_with(lost, lost, [revoked, granted]), ["query", "write", "sync"]);
-    assert_eq!(requests_with(lost, lost, [revoked, renewed]), ["query", "sync"]);
-    assert_eq!(requests_with(lost, lost, [granted, revoked]), ["query", "sync"]);
-    let kept = "kept_quorum='true'";
-    assert_eq!(requests_with(lost, kept, [revoked, granted]), ["query", "write", "sync"]);
-    assert_eq!(requests_with(lost, kept, [granted, revoked]), ["query", "sync"]);
-    let replaced = ["query", "delete", "write", "write", "sync"];
-    assert_eq!(requests_with(kept, lost, [granted, revoked]), replaced);
+    let (kept, lost) = ("kept_quorum='true'", "kept_quorum='false'");
+    let revoked = |time| format!("{lost} revoked_tickets='x 1:other {time}:t'");
+    assert_eq!(requests(&revoked(7), kept, granted), ["write", "sync"]);
+    assert_eq!(requests(&revoked(7), lost, granted), ["write", "sync"]);
+    assert_eq!(requests(&revoked(6), kept, granted), ["sync"], "it was granted again");
+    assert_eq!(requests(kept, &revoked(7), granted), ["query", "delete", "write", "write", "sync"]);
+}
+
+/// [CTRL-90]
+#[test]
+fn a_node_that_has_lost_quorum_reports_its_revocations() {
+    for is_quorate in [true, false] {
+        let mut kit = Kit::member();
+        kit.tickets = "<tickets><ticket_state id='a' granted='false' last-granted='7'/>\
+            <ticket_state id='b' granted='true' last-granted='8'/></tickets>";
+        kit.core.on_view(is_quorate, 2);
+        let head = "crm_sys_to='crmd' crm_sys_from='dc' join_id='8' crm_feature_set='3.19.6'";
+        kit.receive(2, &message("join_offer", head, ""));
+        let reports = kit.sent.iter().filter(|(_, text)| text.contains("revoked_tickets=\"7:a\""));
+        assert_eq!(reports.count(), usize::from(!is_quorate));
+    }
 }
 
 #[test]

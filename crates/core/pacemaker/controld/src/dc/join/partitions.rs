@@ -12,16 +12,18 @@ use sansio::edge::Level;
 
 use super::{DcJoin, RestartRound};
 use crate::fsm::State;
-use crate::join::{KEPT_QUORUM, WAS_JOINED};
+use crate::join::{KEPT_QUORUM, REVOKED_TICKETS};
 use crate::links::cib::{CibReply, CibRequest, Purpose};
 use crate::message::data;
 use crate::nodes::{JoinPhase, Nodes};
+use crate::revocations::Revocations;
 
 /// What a join request says about the partition in which its node has been.
 #[derive(Debug)]
 struct Report {
     has_kept_quorum: bool,
-    was_joined: bool,
+    /// The text form of its [`Revocations`].
+    revoked: String,
     /// `admin_epoch` and `epoch`
     epochs: [Option<String>; 2],
     /// The node that requested the last change of the configuration.
@@ -44,29 +46,28 @@ impl Partitions {
         let Some(has_kept_quorum) = request.attr(KEPT_QUORUM).map(is_true) else { return };
         let value = |name| data(request)?.attr(name).map(str::to_owned);
         let (epochs, origin) = (["admin_epoch", "epoch"].map(value), value("update-origin"));
-        let was_joined = is_true(request.attr(WAS_JOINED));
-        self.0.insert(node.to_owned(), Report { has_kept_quorum, was_joined, epochs, origin });
+        let revoked = request.attr(REVOKED_TICKETS).unwrap_or_default().to_owned();
+        self.0.insert(node.to_owned(), Report { has_kept_quorum, revoked, epochs, origin });
     }
 
-    /// A node that has kept quorum, if `source` has not.
+    /// A node that has kept quorum, if `source` has not. A round lasts until the next election, so
+    /// a node that is not admitted now may have restarted since its request.
     pub(super) fn quorate_instead_of(&self, source: &str, nodes: &Nodes) -> Option<&str> {
         self.0.get(source).filter(|it| !it.has_kept_quorum)?;
-        self.admitted(nodes, |it| it.has_kept_quorum).first().copied()
-    }
-
-    /// The nodes that have been active without quorum.
-    pub(super) fn inquorate(&self, nodes: &Nodes) -> Vec<&str> {
-        self.admitted(nodes, |it| it.was_joined)
-    }
-
-    /// The admitted nodes whose reports match. A round lasts until the next election, so a node that
-    /// is not admitted now may have restarted since its request.
-    fn admitted(&self, nodes: &Nodes, matches: fn(&Report) -> bool) -> Vec<&str> {
         let is_admitted = |name: &str| {
             nodes.id_of(name).is_some_and(|it| nodes.roster().get(it).join >= JoinPhase::Integrated)
         };
-        let found = self.0.iter().filter(|(name, it)| matches(it) && is_admitted(name));
-        found.map(|(name, _)| name.as_str()).collect()
+        let mut reports = self.0.iter();
+        let found = reports.find(|(name, it)| it.has_kept_quorum && is_admitted(name));
+        found.map(|(name, _)| name.as_str())
+    }
+
+    /// The revocations that the nodes other than `except` have reported.
+    pub(super) fn revocations(&self, except: &str) -> Revocations {
+        let mut all = Revocations::default();
+        let others = self.0.iter().filter(|(name, _)| *name != except);
+        others.for_each(|(_, report)| all.merge(&report.revoked));
+        all
     }
 
     /// Whether two nodes have reached the same epoch through different changes. A change reaches at

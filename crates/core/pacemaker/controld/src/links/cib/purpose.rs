@@ -17,6 +17,8 @@ pub(crate) enum Purpose {
     Generation(String),
     /// Query the nodes, to find the local node's `standby` attribute.
     Standby,
+    /// Query the local ticket states for a join request.
+    OwnTickets,
     SchedulerInput,
     /// Query the CIB that the scheduler may have crashed on.
     CrashInput,
@@ -24,7 +26,7 @@ pub(crate) enum Purpose {
     ExpectedStates,
     /// Query which of the nodes that have not answered their join offer were members before.
     JoinedNodes,
-    /// Query the ticket states that must replace those of this node before its CIB is sent.
+    /// Query the ticket states that the cluster is to get, before this node's CIB is sent.
     Tickets(String),
     /// Query the version of a node that was asked to raise its epoch.
     EpochTie,
@@ -63,6 +65,7 @@ impl Purpose {
             | Self::Options
             | Self::Generation(_)
             | Self::Standby
+            | Self::OwnTickets
             | Self::JoinedNodes
             | Self::OwnHistory { .. }
             | Self::OwnShutdownRequest
@@ -99,7 +102,7 @@ impl fmt::Display for Purpose {
             Self::RaiseFeatureSet => f.write_str("Update of the feature set"),
             Self::Generation(join) => write!(f, "Query of the CIB version for join-{join}"),
             Self::Standby => f.write_str("Query of the local node's standby attribute"),
-            Self::Tickets(_) => f.write_str("Query of the ticket states"),
+            Self::Tickets(_) | Self::OwnTickets => f.write_str("Query of the ticket states"),
             Self::SchedulerInput => f.write_str("Query of the scheduler input"),
             Self::CrashInput => f.write_str("Query of the CIB after the scheduler disconnected"),
             Self::ExpectedStates => f.write_str("Query of the expected node states"),

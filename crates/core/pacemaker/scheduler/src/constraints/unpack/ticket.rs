@@ -141,7 +141,8 @@ impl ConstraintUnpacker<'_> {
         if let Some(ticket) = self.cluster.tickets.get_mut(&constraint.ticket) {
             ticket.is_missed |= role_matches;
         }
-        if role_matches && constraint.loss_policy != LossPolicy::Freeze {
+        let policy = constraint.loss_policy;
+        if policy == LossPolicy::Stop || role_matches && policy != LossPolicy::Freeze {
             self.constraints.tickets.losers.insert(rsc);
         }
         match constraint.loss_policy {

@@ -96,7 +96,7 @@ impl<'a> Inquiry<'a> {
                 // A ban from after the assignment concerns only the promotion.
                 let mut steps = reports.iter().flat_map(|it| &it.steps);
                 is_banned_everywhere |= obstacle.is_ban
-                    && obstacle.cause.colocation.is_none()
+                    && obstacle.cause.kind == "ticket"
                     && steps.any(|step| step.cause.text == obstacle.cause.text)
                     && plan
                         .node_order
