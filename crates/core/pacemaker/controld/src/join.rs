@@ -30,7 +30,7 @@ pub(crate) const WAS_FENCED: &str = "was_fenced";
 pub(crate) const IS_COMPLETE: &str = "history_is_complete";
 /// In a join request: whether the node has had quorum ever since its last join.
 pub(crate) const KEPT_QUORUM: &str = "kept_quorum";
-/// In a join request: the [`Revocations`] of a node that has been active without quorum.
+/// In a join request: the [`Revocations`] of a node that has joined before.
 pub(crate) const REVOKED_TICKETS: &str = "revoked_tickets";
 
 #[derive(Debug, Default)]
@@ -141,8 +141,7 @@ impl MemberJoin<'_> {
             if self.state.start_state.is_some() && !self.state.has_joined {
                 self.cib.send(self.rt, CibRequest::query("nodes"), Purpose::Standby);
             }
-            self.state.revocations = Revocations::default();
-            if self.state.has_joined && !self.nodes.has_kept_quorum() {
+            if self.state.has_joined {
                 self.cib.send(self.rt, revocations::query(), Purpose::OwnTickets);
             }
             let purpose = Purpose::Generation(offer.attr("join_id").unwrap_or_default().to_owned());

@@ -31,10 +31,11 @@ pub(super) fn release_from_failed_fencings(cluster: &mut Cluster, tickets: &Tick
                     .contains(&cluster[node].name.to_ascii_lowercase())
         })
     };
-    let failed = fencings(cluster).into_iter().filter(has_failed);
-    let failed = Vec::from_iter(failed.map(|it| (it, actions_after(cluster, it))));
+    let all =
+        Vec::from_iter(fencings(cluster).into_iter().map(|it| (it, actions_after(cluster, it))));
+    let failed = all.iter().filter(|(fencing, _)| has_failed(fencing));
     let waiting: BTreeSet<ActionIdx> =
-        failed.iter().flat_map(|(fencing, after)| after.iter().chain([fencing])).copied().collect();
+        failed.flat_map(|(fencing, after)| after.iter().chain([fencing])).copied().collect();
     let is_urgent = |idx: &ActionIdx| {
         let action = &cluster.actions[*idx];
         action.rsc.is_some_and(|rsc| tickets.is_lost_by(rsc))
@@ -51,7 +52,7 @@ pub(super) fn release_from_failed_fencings(cluster: &mut Cluster, tickets: &Tick
             worklist.extend(bypass_inputs(cluster, then, &waiting));
         }
     }
-    for (fencing, after) in failed {
+    for (fencing, after) in all {
         for then in after.difference(&released) {
             cluster.actions.order(fencing, *then, OrderingFlags::ORDERED);
         }
@@ -73,9 +74,13 @@ fn bypass_inputs(
             }
             let first = cluster.actions[idx].before[input].action;
             if waiting.contains(&first) && !can_precede_fencing(cluster, first) {
-                worklist.extend(skipped.insert(first).then_some(first));
-            } else if belongs_in_graph(cluster, first) && cluster.actions[idx].task != Task::Stonith
-            {
+                // The inputs of a fencing, probe or start are no dependents that must stop first.
+                let is_followed = !matches!(
+                    cluster.actions[first].task,
+                    Task::Stonith | Task::Monitor | Task::Start | Task::MigrateFrom
+                );
+                worklist.extend((skipped.insert(first) && is_followed).then_some(first));
+            } else if belongs_in_graph(cluster, first) {
                 kept.insert(first);
             }
         }

@@ -36,29 +36,27 @@ pub(super) fn the_quorate_partition_keeps_its_tickets() {
 
 /// [CTRL-90]
 #[test]
-fn a_revocation_without_quorum_survives_the_join() {
+fn a_revocation_survives_the_join() {
     let granted = "<tickets><ticket_state id='t' granted='true' last-granted='7'/></tickets>";
     let (kept, lost) = ("kept_quorum='true'", "kept_quorum='false'");
     let revoked = |time| format!("{lost} revoked_tickets='x 1:other {time}:t'");
     assert_eq!(requests(&revoked(7), kept, granted), ["write", "sync"]);
     assert_eq!(requests(&revoked(7), lost, granted), ["write", "sync"]);
+    let majority = format!("{kept} revoked_tickets='7:t'");
+    assert_eq!(requests(&majority, "", granted), ["write", "sync"], "the best CIB is upstream's");
     assert_eq!(requests(&revoked(6), kept, granted), ["sync"], "it was granted again");
     assert_eq!(requests(kept, &revoked(7), granted), ["query", "delete", "write", "write", "sync"]);
 }
 
 /// [CTRL-90]
 #[test]
-fn a_node_that_has_lost_quorum_reports_its_revocations() {
-    for is_quorate in [true, false] {
-        let mut kit = Kit::member();
-        kit.tickets = "<tickets><ticket_state id='a' granted='false' last-granted='7'/>\
-            <ticket_state id='b' granted='true' last-granted='8'/></tickets>";
-        kit.core.on_view(is_quorate, 2);
-        let head = "crm_sys_to='crmd' crm_sys_from='dc' join_id='8' crm_feature_set='3.19.6'";
-        kit.receive(2, &message("join_offer", head, ""));
-        let reports = kit.sent.iter().filter(|(_, text)| text.contains("revoked_tickets=\"7:a\""));
-        assert_eq!(reports.count(), usize::from(!is_quorate));
-    }
+fn a_node_reports_its_revocations_when_it_joins_again() {
+    let mut kit = Kit::member();
+    kit.tickets = "<tickets><ticket_state id='a' granted='false' last-granted='7'/>\
+        <ticket_state id='b' granted='true' last-granted='8'/></tickets>";
+    let head = "crm_sys_to='crmd' crm_sys_from='dc' join_id='8' crm_feature_set='3.19.6'";
+    kit.receive(2, &message("join_offer", head, ""));
+    assert_eq!(kit.count("peer", &["join_request", "revoked_tickets=\"7:a\""]), 1);
 }
 
 #[test]

@@ -60,7 +60,7 @@ impl DcJoin<'_> {
         }
     }
 
-    /// [CTRL-90] Keeps a revocation that was made without quorum.
+    /// [CTRL-90] Keeps a revocation that the best ticket states lack.
     fn repeat_revocation(&mut self, id: &str) {
         let text = format!("Revoking ticket {id}, because a joining node has revoked it");
         self.rt.log(Level::Warning, text);
