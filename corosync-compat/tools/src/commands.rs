@@ -33,5 +33,5 @@ fn node_key(key: &[u8]) -> Option<(&[u8], &[u8])> {
     let rest = key.strip_prefix(b"nodelist.node.")?;
     let end = rest.iter().position(|b| !b.is_ascii_digit())?;
     let (position, rest) = rest.split_at(end);
-    Some((position, rest.strip_prefix(b".")?)).filter(|_| !position.is_empty())
+    (!position.is_empty()).then_some((position, rest.strip_prefix(b".")?))
 }

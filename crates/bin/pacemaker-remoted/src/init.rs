@@ -95,7 +95,7 @@ fn daemon_command() -> io::Result<Command> {
 /// Decodes the environment file as UTF-16 if it has that byte order mark, and otherwise as UTF-8.
 /// Editors on Windows may save UTF-16.
 fn decode(bytes: &[u8]) -> String {
-    let pairs = bytes.chunks_exact(2).map(|pair| [pair[0], pair[1]]);
+    let pairs = bytes.as_chunks::<2>().0.iter().copied();
     match bytes {
         [0xff, 0xfe, ..] => {
             String::from_utf16_lossy(&Vec::from_iter(pairs.map(u16::from_le_bytes)))

@@ -31,9 +31,7 @@ let chosenTransition = "";
 
 /** @type {(path: string) => Promise<any>} */
 async function load(path) {
-  const abort = new AbortController();
-  setTimeout(() => abort.abort(), TIMEOUT_MS);
-  const response = await fetch(`api/${path}`, { signal: abort.signal });
+  const response = await fetch(`api/${path}`, { signal: AbortSignal.timeout(TIMEOUT_MS) });
   if (!response.ok) {
     throw new Error(await response.text());
   }
@@ -47,7 +45,7 @@ async function poll() {
     showStatus();
     showCharts();
     await loadReasons();
-  } catch (error) {
+  } catch {
     Object.assign(shown, { status: NO_ANSWER });
     showStatus();
   }
@@ -63,7 +61,7 @@ function showStatus() {
   const end = message.indexOf(". ") + 1 || message.length;
   update("health", [html("b", {}, message.slice(0, end)), html("span", {}, message.slice(end))]);
   Object.assign(byId("content"), { className: health, hidden: !cluster });
-  const { nodes, resources } = cluster || { nodes: [], resources: [] };
+  const { nodes, resources } = cluster ?? { nodes: [], resources: [] };
   update("nodes", nodes.map((node) => nodeCard(node, shown.status)));
   showFindings(shown.status);
   showIncidents(shown.incidents);

@@ -44,7 +44,7 @@ export const timeOfDay = (timeMs) => new Date(timeMs).toTimeString().slice(0, 8)
 const folds = new Map();
 
 /** @type {(key: string, byDefault?: boolean) => boolean} */
-export const isOpen = (key, byDefault = false) => (folds.has(key) ? Boolean(folds.get(key)) : byDefault);
+export const isOpen = (key, byDefault = false) => folds.get(key) ?? byDefault;
 
 /** @type {(key: string, open: boolean, label: string) => Element} */
 export const foldButton = (key, open, label) => html("button", { "data-fold": key, "aria-expanded": String(open) }, label);

@@ -175,7 +175,7 @@ pub(crate) fn slot_header(group: u32, session: u32, started: u64) -> [u8; HEADER
 }
 
 fn entries(bytes: &[u8]) -> Vec<RegisteredGroup> {
-    bytes.chunks_exact(SLOT_LEN).filter_map(RegisteredGroup::read).collect()
+    bytes.as_chunks::<SLOT_LEN>().0.iter().filter_map(|slot| RegisteredGroup::read(slot)).collect()
 }
 
 impl RegisteredGroup {

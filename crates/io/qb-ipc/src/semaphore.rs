@@ -37,14 +37,14 @@ impl<'a> Semaphore<'a> {
     /// Decrements the value, and returns false if it is zero.
     pub(crate) fn try_wait(self) -> bool {
         let take = |data: u64| (data & VALUE_MASK > 0).then(|| data - 1);
-        self.word.fetch_update(Ordering::Acquire, Ordering::Relaxed, take).is_ok()
+        self.word.try_update(Ordering::Acquire, Ordering::Relaxed, take).is_ok()
     }
 
     /// Increments the value, and wakes a waiter. Returns false if the value is at its maximum,
     /// which happens only if the peer has corrupted it.
     pub(crate) fn post(self) -> bool {
         let add = |data: u64| (data & VALUE_MASK < MAX_VALUE).then(|| data + 1);
-        match self.word.fetch_update(Ordering::Release, Ordering::Relaxed, add) {
+        match self.word.try_update(Ordering::Release, Ordering::Relaxed, add) {
             Ok(before) if before >= ONE_WAITER => wake(self.futex()),
             Ok(_) => {}
             Err(_) => return false,
@@ -75,7 +75,7 @@ impl<'a> Semaphore<'a> {
     /// Decrements the number of waiters. It cannot underflow, even if the peer has overwritten it.
     fn remove_waiter(self) {
         let fewer = |data: u64| (data >= ONE_WAITER).then(|| data - ONE_WAITER);
-        let _ = self.word.fetch_update(Ordering::Relaxed, Ordering::Relaxed, fewer);
+        let _ = self.word.try_update(Ordering::Relaxed, Ordering::Relaxed, fewer);
     }
 
     fn futex(self) -> *const u32 {

@@ -48,12 +48,10 @@ pub fn keeping_checkout(mounts: impl FnOnce()) {
 
 /// The directory with the built programs, such as `target/debug`.
 fn profile_directory() -> PathBuf {
-    let mut path = std::env::current_exe().expect("the path of this program");
-    path.pop();
-    if path.ends_with("deps") {
-        path.pop();
-    }
-    path
+    let program = std::env::current_exe().expect("the path of this program");
+    // Cargo puts a test binary in `PROFILE/build/PACKAGE/HASH/out`.
+    let is_test = program.ancestors().nth(4).is_some_and(|it| it.ends_with("build"));
+    program.ancestors().nth(if is_test { 5 } else { 1 }).expect("a directory").to_owned()
 }
 
 fn is_visible_at(directory: &File, path: &Path) -> bool {

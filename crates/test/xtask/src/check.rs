@@ -46,7 +46,7 @@ const STEPS: &[Step] = &[
     ("cargo-deny", deny),
     ("shellcheck", shellcheck),
     ("pyflakes", pyflakes),
-    ("eslint", |workspace| page_tool(workspace, "eslint", "--format=unix")),
+    ("eslint", |workspace| page_tool(workspace, "eslint", "eslint.config.js")),
     ("tsc", |workspace| page_tool(workspace, "tsc", "--project")),
     ("rustdoc", rustdoc),
 ];
@@ -143,16 +143,13 @@ fn deny(workspace: &Workspace) -> Outcome {
     ])))
 }
 
-/// Runs one of Debian's JavaScript tools on the status page.
-fn page_tool(workspace: &Workspace, name: &str, option: &str) -> Outcome {
-    let program = PathBuf::from("/usr/bin").join(name);
+/// Runs one of the tools of `package.json` on the status page.
+fn page_tool(workspace: &Workspace, name: &str, argument: &str) -> Outcome {
+    let program = workspace.root.join("node_modules/.bin").join(name);
     if !program.exists() {
         return Outcome::Skipped(format!("{name} is missing; run `cargo xtask setup`"));
     }
-    let mut command = workspace.program(&program);
-    // A Node.js from another source does not look for Debian's modules.
-    command.env("NODE_PATH", "/usr/share/nodejs:/usr/lib/nodejs");
-    outcome(run_program(command.args([option, "crates/bin/systole/page"])))
+    outcome(run_program(workspace.program(&program).args([argument, "crates/bin/systole/page"])))
 }
 
 fn shellcheck(workspace: &Workspace) -> Outcome {

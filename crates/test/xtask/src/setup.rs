@@ -2,9 +2,12 @@
 //! system.
 //!
 //! Packages come from apt, and their services are not started. cargo-deny and cargo-nextest come
-//! from crates.io. Anything that is already installed is left alone, so a second run does nothing.
+//! from crates.io, and ESLint and TypeScript from npm. Anything that is already installed is left
+//! alone, so a second run does nothing.
 
 use std::collections::BTreeSet;
+use std::fs;
+use std::path::Path;
 use std::process::{Command, Stdio};
 
 use crate::run::{Failure, capture, find_program, run as run_program};
@@ -40,7 +43,6 @@ const PACKAGES: &[(&str, Purpose, &str)] = &[
     ("debootstrap", LongTests, "lab: the image of full nodes"),
     ("dnf", LongTests, "lab: installs the RPM packages"),
     ("e2fsprogs", LongTests, "interop: agent Filesystem"),
-    ("eslint", Tests, "check: lints the status page"),
     ("fence-agents", Tests, "lab: fencing library and agents"),
     ("galera-4", LongTests, "lab: agent galera"),
     ("gcc", Demo, "interop: C peers for libqb; linking"),
@@ -72,7 +74,6 @@ const PACKAGES: &[(&str, Purpose, &str)] = &[
     ("nfs-kernel-server", LongTests, "interop: agent exportfs and nfsserver"),
     ("nftables", Demo, "lab: partitions and packet loss"),
     ("nginx", Tests, "lab: a server that an agent starts"),
-    ("node-typescript", Tests, "check: the types of the status page"),
     ("pacemaker", ReferenceDemo, "lab: upstream's resource manager"),
     ("pacemaker-cli-utils", ReferenceDemo, "lab: upstream's tools"),
     ("pacemaker-common", Demo, "lab: the user hacluster"),
@@ -108,7 +109,7 @@ const PACKAGES: &[(&str, Purpose, &str)] = &[
 ];
 
 /// Cargo subcommands from crates.io, in the versions that their configuration is written for.
-const CARGO_TOOLS: &[(&str, &str)] = &[("deny", "0.20.2"), ("nextest", "0.9.143")];
+const CARGO_TOOLS: &[(&str, &str)] = &[("deny", "0.22.3"), ("nextest", "0.9.155")];
 
 /// The hint for a machine on which the packages cannot be installed.
 const NO_PACKAGES_HINT: &str = "`cargo xtask check` and `cargo xtask sim` need none of them";
@@ -136,7 +137,28 @@ pub(crate) fn for_tests(workspace: &Workspace, is_long: bool) -> Result<(), Fail
         unpack("sbd-daemon", "pacemaker")?;
         unpack("companions", "corosync")?;
     }
+    node_packages(workspace)?;
     CARGO_TOOLS.iter().try_for_each(|(name, version)| cargo_tool(workspace, name, version))
+}
+
+/// Installs the packages of `package-lock.json`. npm rejects a Node.js that `package.json` excludes.
+fn node_packages(workspace: &Workspace) -> Result<(), Failure> {
+    let installed = workspace.root.join("node_modules/.installed-lock.json");
+    let wanted = fs::read(workspace.root.join("package-lock.json"))?;
+    if fs::read(&installed).is_ok_and(|lock| lock == wanted) {
+        println!("setup: the npm packages are installed");
+        return Ok(());
+    }
+    let mut npm = workspace.program(Path::new("npm"));
+    run_program(npm.args(["ci", "--ignore-scripts", "--no-audit", "--no-fund"])).map_err(
+        |why| {
+            Failure(format!(
+                "{why}. The checks of the status page need Node.js 26 or later with npm, from \
+             https://nodejs.org"
+            ))
+        },
+    )?;
+    Ok(fs::write(installed, wanted)?)
 }
 
 /// Installs the missing Debian packages of a purpose.
@@ -177,7 +199,7 @@ pub(crate) fn require_root(why: &str, command: &str) -> Result<(), Failure> {
 
 pub(crate) fn is_root() -> bool {
     use std::os::unix::fs::MetadataExt;
-    std::fs::metadata("/proc/self").is_ok_and(|metadata| metadata.uid() == 0)
+    fs::metadata("/proc/self").is_ok_and(|metadata| metadata.uid() == 0)
 }
 
 fn missing_packages(purpose: Purpose) -> Result<BTreeSet<&'static str>, Failure> {

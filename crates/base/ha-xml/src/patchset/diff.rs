@@ -140,7 +140,7 @@ impl<'a> Siblings<'a> {
         let mut index = at + 1;
         while index < self.sums.len() {
             self.sums[index] += 1;
-            index += index & index.wrapping_neg();
+            index += index.isolate_lowest_one();
         }
     }
 
@@ -150,7 +150,7 @@ impl<'a> Siblings<'a> {
         let mut skipped = 0;
         while index > 0 {
             skipped += self.sums[index];
-            index -= index & index.wrapping_neg();
+            index -= index.isolate_lowest_one();
         }
         at - skipped
     }

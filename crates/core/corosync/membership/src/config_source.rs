@@ -166,7 +166,7 @@ fn host(r: &mut Reader<'_>) -> Result<Host, Malformed> {
     let interfaces = list(r, |r| {
         let (address, prefix_len) = (address(r)?, r.u8("a prefix")?);
         let is_named = r.u8("a flag")? != 0;
-        let name = Some(name(r)?).filter(|_| is_named);
+        let name = is_named.then_some(name(r)?);
         Ok(Interface { address, prefix_len, name })
     })?;
     let addresses = list(r, |r| Ok((name(r)?, list(r, address)?)))?;

@@ -76,7 +76,7 @@ pub(crate) fn restored_ids(notification: Incoming<'_>) -> BTreeSet<&str> {
     for change in changes.filter(|it| it.attr("operation") == Some("create")) {
         let is_inside = change.attr("path").is_some_and(|it| it.contains("/transient_attributes"));
         let sections = change.descendants().filter(|it| it.is("transient_attributes"));
-        let roots = sections.chain(Some(change).filter(|_| is_inside));
+        let roots = sections.chain(is_inside.then_some(change));
         let pairs = roots.flat_map(NodeRef::descendants).filter(|it| it.is("nvpair"));
         ids.extend(pairs.filter_map(|pair| pair.attr("id")));
     }

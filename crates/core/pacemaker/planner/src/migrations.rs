@@ -75,7 +75,7 @@ pub(crate) fn unfinished_targets<'a>(
             source.last_action().filter(|last| last.is_success_of(&Task::MigrateTo))?;
         let last = on_target(cib, source, migrate_to)?.last_action()?;
         let is_open = last.transition_order(migrate_to)?.is_lt();
-        Some((migrate_to.migration_target()?, source.id())).filter(|_| is_open)
+        is_open.then_some((migrate_to.migration_target()?, source.id()))
     });
     open.collect()
 }

@@ -27,7 +27,7 @@ impl PackedEnv {
     /// The names and values, in their original order.
     pub(crate) fn pairs(&self) -> impl Iterator<Item = (&str, &str)> {
         let mut begin = 0;
-        self.ends.chunks_exact(2).map(move |ends| {
+        self.ends.as_chunks::<2>().0.iter().map(move |ends| {
             let (name, value) = (&self.text[begin..ends[0]], &self.text[ends[0]..ends[1]]);
             begin = ends[1];
             (name, value)

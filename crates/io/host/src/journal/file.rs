@@ -64,9 +64,9 @@ impl JournalFile {
         }
         directory.sync_all()?;
         // A power loss may have left part of a line.
-        let (len, mut last) = (file.metadata()?.len(), [b'\n']);
+        let (len, mut last) = (file.metadata()?.len(), *b"\n");
         file.read_at(&mut last, len.saturating_sub(1))?;
-        if last != [b'\n'] {
+        if last != *b"\n" {
             file.write_all(b"\n")?;
         }
         Ok(file)

@@ -21,7 +21,7 @@ impl Runs {
     /// Reads all runs since [`clear`].
     pub(super) fn read() -> Self {
         let mut all: BTreeMap<u64, Vec<f64>> = BTreeMap::new();
-        for record in std::fs::read(FILE).unwrap_or_default().chunks_exact(RECORD_LEN) {
+        for record in std::fs::read(FILE).unwrap_or_default().as_chunks::<RECORD_LEN>().0 {
             let number = |part: &[u8]| u64::from_ne_bytes(part.try_into().unwrap_or_default());
             let time = std::time::Duration::from_nanos(number(&record[8..]));
             all.entry(number(&record[..8])).or_default().push(time.as_secs_f64());

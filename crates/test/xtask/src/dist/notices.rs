@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use serde_json::Value;
 
@@ -75,12 +75,16 @@ fn render(crates: &[Value]) -> Result<String, Failure> {
         let field = |name: &str| package[name].as_str().unwrap_or_default();
         let name = format!("{}-{}", field("name"), field("version"));
         notices.push_str(&format!("{name}: {}\n", field("license")));
-        let root = Path::new(field("manifest_path")).with_file_name("");
-        // Bundled code, such as mimalloc's C source, has its licence in a subdirectory.
-        let mut files = paths(&root);
-        files.retain(|path| is_licence_name(path) && within(&root, path).is_file());
+        let (root, files) = licence_files(package);
         if files.is_empty() {
-            return Err(Failure(format!("the crate {name} has no licence file to ship")));
+            let covers = |other: &&Value| {
+                is_released_together(package, other) && !licence_files(other).1.is_empty()
+            };
+            let other =
+                crates.iter().find(covers).and_then(|other| other["name"].as_str()).ok_or_else(
+                    || Failure(format!("the crate {name} has no licence file to ship")),
+                )?;
+            notices.push_str(&format!("  The licence files of {other} apply to it.\n"));
         }
         for path in files {
             let bytes = fs::read(within(&root, &path))?;
@@ -93,6 +97,21 @@ fn render(crates: &[Value]) -> Result<String, Failure> {
         notices.push_str(&format!("\n{rule}\n{}\n{rule}\n\n{text}\n", files.join("\n")));
     }
     Ok(notices)
+}
+
+/// A crate's directory, and its licence files within it.
+fn licence_files(package: &Value) -> (PathBuf, Vec<String>) {
+    let root = Path::new(package["manifest_path"].as_str().unwrap_or_default()).with_file_name("");
+    // Bundled code, such as mimalloc's C source, has its licence in a subdirectory.
+    let mut files = paths(&root);
+    files.retain(|path| is_licence_name(path) && within(&root, path).is_file());
+    (root, files)
+}
+
+/// Whether two crates come from one release of one repository, under the same licence.
+fn is_released_together(one: &Value, other: &Value) -> bool {
+    let is_equal = |field: &str| one[field].is_string() && one[field] == other[field];
+    ["repository", "version", "license"].into_iter().all(is_equal)
 }
 
 fn is_licence_name(path: &str) -> bool {
@@ -135,5 +154,19 @@ mod tests {
         assert!(notices.contains("\na-1.0.0: MIT\n"), "{notices}");
         assert!(notices.contains("\na-1.0.0/LICENSE-MIT\na-1.0.0/bundled/Copying\n"), "{notices}");
         assert_eq!(notices.matches("the terms").count(), 1);
+    }
+
+    #[test]
+    fn a_crate_without_a_licence_file_uses_that_of_its_own_release() {
+        let [bare, licensed] = [(); 2].map(|()| TempDir::new().unwrap());
+        fs::write(licensed.path().join("LICENSE"), "the terms").unwrap();
+        let package = |name: &str, directory: &TempDir, repository: &str| {
+            json!({"name": name, "version": "1.0.0", "license": "MIT", "repository": repository,
+                "manifest_path": directory.path().join("Cargo.toml")})
+        };
+        let with = |repository| [package("a", &bare, "a.git"), package("b", &licensed, repository)];
+        let notices = render(&with("a.git")).unwrap();
+        assert!(notices.contains("a-1.0.0: MIT\n  The licence files of b apply"), "{notices}");
+        assert!(render(&with("b.git")).is_err());
     }
 }

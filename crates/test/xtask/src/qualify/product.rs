@@ -7,7 +7,16 @@ use crate::run::{Failure, capture};
 use crate::workspace::Workspace;
 
 /// Every path is product code unless a rule excludes it, so a new directory cannot be overlooked.
-const NOT_PRODUCT: &[&str] = &[".ci/", ".config/", ".git", "crates/test/", "docs/"];
+const NOT_PRODUCT: &[&str] = &[
+    ".ci/",
+    ".config/",
+    ".git",
+    "crates/test/",
+    "docs/",
+    "eslint.config.js",
+    "package.json",
+    "package-lock.json",
+];
 
 /// The test-tier code that determines what is shipped.
 const PACKAGING: &[&str] = &[

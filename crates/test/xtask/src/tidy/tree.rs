@@ -120,11 +120,16 @@ impl Tree {
     }
 }
 
-/// Whether a path belongs to git or to build results. In a worktree, `.git` is a file.
+/// Whether a path belongs to git, npm or build results. In a worktree, `.git` is a file.
 fn is_skipped(path: &str) -> bool {
     matches!(
         path,
-        ".git" | "target" | "tests/fuzz/target" | "tests/fuzz/artifacts" | "tests/model/target"
+        ".git"
+            | "node_modules"
+            | "target"
+            | "tests/fuzz/target"
+            | "tests/fuzz/artifacts"
+            | "tests/model/target"
     )
 }
 

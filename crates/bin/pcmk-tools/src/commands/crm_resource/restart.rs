@@ -234,7 +234,7 @@ impl Restart<'_> {
         self.output.info(&format!("Waiting for {} resources to start again:", remaining.len()));
         self.print_ids(&remaining);
         let cluster = &self.session.cluster;
-        let own = Some(&*cluster[cluster.outermost(self.rsc)].id).filter(|_| remaining.is_empty());
+        let own = remaining.is_empty().then_some(&*cluster[cluster.outermost(self.rsc)].id);
         let stopped = [remaining, Vec::from_iter(own.map(str::to_owned))].concat();
         std::thread::sleep(START_CHECK_DELAY);
         self.wait_for(stopped.clone(), &STARTS, |restart| {

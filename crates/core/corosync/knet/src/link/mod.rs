@@ -287,7 +287,7 @@ impl Link {
         if was_silent {
             self.loss.restart();
         }
-        let deficit = Some(stamp.count).filter(|_| stamp.is_deficit);
+        let deficit = stamp.is_deficit.then_some(stamp.count);
         Some(PongReport {
             queueing_delay: std::mem::take(&mut self.is_loaded)
                 .then(|| rtt.saturating_sub(self.stats.latency.min)),

@@ -137,7 +137,7 @@ impl Knet {
 
     /// When to call [`Knet::handle_timeout`].
     pub fn poll_timeout(&self) -> Option<Mono> {
-        Some(self.next_timeout).filter(|_| !self.peers.is_empty())
+        (!self.peers.is_empty()).then_some(self.next_timeout)
     }
 
     /// The advised maximum length of an ordered message, given the state of the links.

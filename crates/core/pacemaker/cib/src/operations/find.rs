@@ -33,7 +33,7 @@ pub(super) fn first_same<'a>(
         if found.next().is_none() {
             let is_inside =
                 first_match == top || first_match.ancestors().any(|ancestor| ancestor == top);
-            return Some(first_match).filter(|_| is_inside);
+            return is_inside.then_some(first_match);
         }
     }
     first(top, true, same)

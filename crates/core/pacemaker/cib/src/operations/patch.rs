@@ -15,7 +15,7 @@ pub(super) fn apply(editor: &mut Editor<'_>, call: &Call<'_>) -> Result<Applied,
     let Some(patch) = call.input else { return Ok(applied) };
     // [CIB-13] Ignore a restricted user's digest. It covers the whole CIB, so checking it would
     // confirm a guess of the hidden values.
-    let digest = Some(Escaping::of(editor.feature_set)).filter(|_| editor.stated.is_none());
+    let digest = editor.stated.is_none().then(|| Escaping::of(editor.feature_set));
     let check = ApplyChecks { version: true, digest };
     mark_stated(editor, patch);
     patchset::apply(editor.document, patch, check).map_err(|error| {

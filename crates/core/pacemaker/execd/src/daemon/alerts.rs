@@ -55,7 +55,7 @@ impl Alerts {
         let running = |id: &String| self.running.values().filter(|it| it.id == *id).count();
         let (count, id) = self.waiting.keys().map(|id| (running(id), id)).min()?;
         let limit = if count == 0 { MAX_RUNNING + RESERVED } else { MAX_RUNNING };
-        let id = Some(id).filter(|_| self.running.len() < limit)?.clone();
+        let id = (self.running.len() < limit).then(|| id.clone())?;
         let queue = self.waiting.get_mut(&id)?;
         let alert = queue.pop_front();
         if queue.is_empty() {

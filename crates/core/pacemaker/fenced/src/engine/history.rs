@@ -244,7 +244,7 @@ fn history_message<'a>(operations: impl Iterator<Item = &'a Operation>, with_id:
         let (date, nsec) = operation.completed_at;
         let numbers = [date.to_string(), nsec.to_string(), (operation.state as i32).to_string()];
         for (name, value) in [
-            ("st_remote_op", Some(&*operation.id).filter(|_| with_id)),
+            ("st_remote_op", with_id.then_some(&*operation.id)),
             ("st_target", operation.target.as_deref()),
             ("st_device_action", Some(&*operation.action)),
             ("st_origin", Some(&*operation.originator)),

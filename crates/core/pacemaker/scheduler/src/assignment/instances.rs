@@ -69,7 +69,7 @@ impl Assigner<'_> {
                 let is_allowed = self.cluster[rsc].allowed.get(node).is_some_and(|entry| {
                     entry.score >= 0 || has_inactive && self.may_be_outweighed(entry)
                 });
-                (is_allowed, Some(node).filter(|_| is_allowed))
+                (is_allowed, is_allowed.then_some(node))
             }
         };
         let ((can1, node1), (can2, node2)) = (allowed(one, node1), allowed(two, node2));

@@ -181,7 +181,7 @@ impl Plan {
             let cause = causes::colocation_cause(self, colocations, index);
             let (amount, term) =
                 scored(self.role_colocation_score(&colocations[index], node), cause);
-            let primary = Some(colocations[index].primary).filter(|_| amount < 0);
+            let primary = (amount < 0).then_some(colocations[index].primary);
             terms.push((amount, term.depending_on(primary)));
         }
         let history = self.reasons.as_deref().and_then(|ledger| ledger.score_history(clone));

@@ -155,8 +155,7 @@ impl Engine {
         );
         self.log(Level::Notice, text);
         if let Some(operation) = self.operations.get_mut(id) {
-            operation.progress.awaited_delegate =
-                Some(delegate.clone()).filter(|_| !is_self_fencing);
+            operation.progress.awaited_delegate = (!is_self_fencing).then(|| delegate.clone());
             operation.progress.last_delegate = Some(delegate.clone());
         }
         if is_self_fencing {

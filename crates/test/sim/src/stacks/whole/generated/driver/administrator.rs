@@ -233,8 +233,9 @@ impl Driver {
     pub(super) fn fence(&mut self, node: Node) -> Option<()> {
         let console = self.console()?;
         // A guest is fenced through its container.
-        let entry = Some(&self.truth.config().nodes[&node])
-            .filter(|_| crate::stacks::whole::remotes::container(node).is_none());
+        let entry = crate::stacks::whole::remotes::container(node)
+            .is_none()
+            .then_some(&self.truth.config().nodes[&node]);
         let target = &entry?.name;
         let fencing = fencer::Fencing { target, action: "reboot", tolerance_s: 0, delay_s: 0 };
         let command = fencer::Command::Fence(fencing);
