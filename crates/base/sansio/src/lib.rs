@@ -28,6 +28,8 @@ mod time;
 mod timer;
 pub mod wire;
 
+use workspace_hack as _;
+
 pub use job::{Cancel, Job, JobId, JobSlot, NoJob, STACK_BYTES};
 pub use outbox::Outbox;
 pub use record::{Elided, Record, RecordError, Recorded, Secrets};

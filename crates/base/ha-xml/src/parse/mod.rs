@@ -227,13 +227,8 @@ fn tokenizer_error(error: &quick_xml::Error, reader: &Reader<&[u8]>, source: &st
         quick_xml::Error::IllFormed(quick_xml::errors::IllFormedError::UnclosedReference) => {
             "unescaped &; write &amp;".to_owned()
         }
-        error => {
-            let text = error.to_string();
-            text.strip_prefix("ill-formed document: ")
-                .or_else(|| text.strip_prefix("syntax error: "))
-                .unwrap_or(&text)
-                .to_owned()
-        }
+        // The error itself names only a category.
+        error => std::error::Error::source(error).unwrap_or(error).to_string(),
     };
     OffsetError::new(at.min(source.len()), reason)
 }

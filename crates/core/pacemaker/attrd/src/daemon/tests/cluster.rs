@@ -219,7 +219,7 @@ impl World {
         let Some(member) = self.members.get_mut(&node) else { return };
         member.attrs.cluster.with_cache(|peers| {
             let name = name(other);
-            let key = peers.get_or_insert(other, Some(&*name).filter(|_| !self.nameless));
+            let key = peers.get_or_insert(other, (!self.nameless).then_some(&*name));
             peers.set_processes(now, key, Processes::CPG, is_online);
             if is_online {
                 peers.get_or_insert(other, Some(&name));
