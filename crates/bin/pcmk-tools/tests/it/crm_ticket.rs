@@ -150,6 +150,15 @@ fn a_missing_value_names_its_attribute() {
     assert_eq!(ours.files["cib.xml"], CIB);
 }
 
+/// [CTRL-90]
+#[test]
+fn a_new_grant_is_later_than_the_revoked_one() {
+    let both = both();
+    both.put("cib.xml", &CIB.replace("1721300000", "9000000000"));
+    let ours = both.places()[0].run("crm_ticket", &words("-t tb --grant --force"), "");
+    assert!(ours.files["cib.xml"].contains("last-granted=\"9000000001\""), "{}", ours.err);
+}
+
 /// There are enough tickets and attributes to resize Pacemaker's hash tables, which determine the
 /// order.
 #[test]

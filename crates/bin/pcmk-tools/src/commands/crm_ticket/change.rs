@@ -8,7 +8,7 @@ use pcmk_types::codes::{ExitCode, ReturnCode};
 use super::error::TicketError;
 use super::options::CrmTicketArgs;
 use super::query::{find_state, matches};
-use super::tickets::Tickets;
+use super::tickets::{Ticket, Tickets};
 use crate::cib_source::CibSource;
 use crate::errno::{EINVAL, ENXIO};
 use crate::output::Output;
@@ -60,8 +60,7 @@ pub(super) fn change(
     if !args.force {
         refuse_grant_or_revoke(args, id, output)?;
     }
-    let was_granted = tickets.get(id).is_some_and(|ticket| ticket.granted);
-    modify(args, id, was_granted, cib, output).map_err(TicketError::Modify)
+    modify(args, id, tickets.get(id), cib, output).map_err(TicketError::Modify)
 }
 
 /// Explains the risk and fails if the change would grant or revoke the ticket.
@@ -84,7 +83,7 @@ fn refuse_grant_or_revoke(
 fn modify(
     args: &CrmTicketArgs,
     id: &str,
-    was_granted: bool,
+    before: Option<&Ticket>,
     cib: &mut CibSource,
     output: &mut Output,
 ) -> Result<(), ReturnCode> {
@@ -101,7 +100,7 @@ fn modify(
     for attribute in &args.delete {
         input.remove_attr(state, attribute);
     }
-    set_attributes(&mut input, state, args, was_granted).map_err(|_| EINVAL)?;
+    set_attributes(&mut input, state, args, before).map_err(|_| EINVAL)?;
     // A modification cannot remove an attribute, so a deletion replaces the whole element.
     let replaces = !is_new && !args.delete.is_empty();
     change_status(cib, if replaces { Operation::Replace } else { Operation::Modify }, input.root())
@@ -122,13 +121,17 @@ fn set_attributes(
     doc: &mut Document,
     state: NodeId,
     args: &CrmTicketArgs,
-    was_granted: bool,
+    before: Option<&Ticket>,
 ) -> Result<(), EditError> {
+    let was_granted = before.is_some_and(|ticket| ticket.granted);
     for (name, value) in args.set.iter() {
         doc.set_attr(state, name, value)?;
         if name.eq_ignore_ascii_case("granted") && !was_granted && is_true(value.as_str()) {
             let now = crate::times::local_now().epoch_s;
-            doc.set_attr(state, "last-granted", &now.to_string())?;
+            // [CTRL-90] A join revokes a grant that is not later than a revoked one.
+            let previous = before.and_then(|ticket| ticket.last_granted);
+            let time = previous.map_or(now, |previous| now.max(previous.saturating_add(1)));
+            doc.set_attr(state, "last-granted", &time.to_string())?;
         }
     }
     Ok(())

@@ -13,7 +13,7 @@ pub(super) struct Ticket {
     pub(super) granted: bool,
     standby: bool,
     /// In seconds since the Unix epoch.
-    last_granted: Option<i64>,
+    pub(super) last_granted: Option<i64>,
     /// All attributes of its `ticket_state` except the ID.
     pub(super) attributes: GlibHashTable<String>,
 }
