@@ -313,6 +313,17 @@ fn an_outage_does_not_wait_for_the_stop_on_a_migrations_source() {
 }
 
 #[test]
+fn a_service_that_is_found_on_its_source_has_not_departed() {
+    let mut journals = Journals::with_web_on_n2();
+    for (time_s, task) in [(10, "migrate_to"), (20, "monitor"), (100, "stop"), (102, "start")] {
+        journals.action(time_s, "n2", task, ocf::OK);
+    }
+    let incidents = journals.incidents();
+    let longest = incidents.iter().flat_map(|it| &it.services).map(|it| it.max_ms).max();
+    assert!(longest.flatten().is_some_and(|ms| ms < 10_000), "{longest:?}");
+}
+
+#[test]
 fn a_node_that_leaves_and_joins_while_the_first_rings_merge_is_not_lost() {
     let lost_nodes = |second_change_s| {
         let (mut journals, n2) =

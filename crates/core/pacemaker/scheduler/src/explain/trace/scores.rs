@@ -347,6 +347,7 @@ impl<'a> Inquiry<'a> {
         let name = &self.plan[to].name;
         let text = match cause.kind {
             "stickiness" => format!("{} keeps it on {name}", cause.text),
+            "unmanaged" => format!("it is active on {name} and unmanaged"),
             _ => format!("{} gives it {} on {name}", cause.text, readable_score(chosen)),
         };
         let remedy = cause.remedy.clone().filter(|remedy| remedy != causes::LIFT_RESTRICTION);
