@@ -14,6 +14,7 @@ pub(crate) mod fail_count_wait;
 pub(crate) mod feature_set;
 pub(crate) mod fencing;
 pub(crate) mod join;
+pub(crate) mod missed_failures;
 pub(crate) mod remote_watch;
 pub(crate) mod results;
 pub(crate) mod sched_input;

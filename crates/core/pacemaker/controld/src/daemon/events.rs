@@ -102,8 +102,11 @@ impl Controller {
                         _ => self.remove_voter(name),
                     }
                     let (id, state) = (peer.node.map_or(0, |node| node.0), state_name(peer.state));
-                    self.executors
-                        .alert(&self.rt, &agents::alerts::Event::Node { node: name, id, state });
+                    // The membership that a starting controller first learns is not a change.
+                    if last.is_some() || *self.fsm.state() != State::Starting {
+                        let event = agents::alerts::Event::Node { node: name, id, state };
+                        self.executors.alert(&self.rt, &event);
+                    }
                 }
             }
             PeerEvent::Processes { peer, last, .. } => {

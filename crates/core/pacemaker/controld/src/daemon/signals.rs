@@ -234,6 +234,7 @@ impl Controller {
     fn on_finalized(&mut self, cause: &str) {
         self.enter(State::Scheduling(Scheduling::Waiting), cause);
         self.dc_join().complete();
+        self.transition.missed_failures.on_join_complete();
         // Without the request, every transition would plan actions that this node refuses.
         self.repeat_shutdown_request();
         self.transition.start_delay(&mut self.rt);

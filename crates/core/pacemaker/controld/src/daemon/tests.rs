@@ -8,6 +8,7 @@ mod graphs;
 mod hostile;
 mod kit;
 mod level;
+mod missed_failures;
 mod partition;
 mod probe_queue;
 mod remote;

@@ -404,7 +404,8 @@ impl Fencing<'_> {
         }
         let is_fencing = self.transition.action(index).is_some_and(|it| !is_unfencing(it));
         if is_fencing && self.state.ticket_fallback.on_fencing_failed() {
-            let text = "Stopping any resources of a lost ticket because a fencing has failed";
+            let text =
+                "Any active resources that lack their ticket will stop despite the failed fencing";
             self.rt.log(Level::Warning, text);
             next = NextStep::Restart;
         }

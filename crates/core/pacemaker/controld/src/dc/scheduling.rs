@@ -16,6 +16,7 @@ use super::transition::Transition;
 use crate::dc::remote_watch::Absences;
 use crate::fsm::{Fsm, RECHECK, Scheduling, Signal, State};
 use crate::journal::ServiceSnapshots;
+use crate::links::attrd::AttrdLink;
 use crate::links::cib::{CibLink, CibReply, CibRequest, Purpose};
 use crate::links::scheduler::{SchedulerEvent, SchedulerLink};
 use crate::message::{CrmMessage, Header, system};
@@ -46,6 +47,7 @@ pub(crate) struct Scheduler<'a> {
     pub(crate) fsm: &'a mut Fsm,
     pub(crate) nodes: &'a mut Nodes,
     pub(crate) cib: &'a mut CibLink,
+    pub(crate) attrd: &'a mut AttrdLink,
     pub(crate) link: &'a mut SchedulerLink,
     pub(crate) transition: &'a mut Transition,
     pub(crate) crash_report: &'a mut CrashReport,
@@ -110,6 +112,7 @@ impl Scheduler<'_> {
         self.transition.fail_count_wait.on_input(document.count());
         let cib = document.root();
         self.snapshots.on_input(self.rt, self.nodes.membership_id(), cib);
+        self.transition.missed_failures.on_input(self.rt, self.attrd, cib);
         let configured = configured_nodes(cib);
         self.nodes.with_cache(|peers| peers.set_configured(&configured));
         self.nodes

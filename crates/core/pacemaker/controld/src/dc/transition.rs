@@ -32,6 +32,7 @@ use self::gate::Gate;
 pub(crate) use self::gate::{Limits, Order, ProbeBatch};
 use self::run::GraphRun;
 use crate::dc::fail_count_wait::FailCountWait;
+use crate::dc::missed_failures::MissedFailures;
 use crate::fsm::Fsm;
 use crate::links::cib::{CibLink, CibRequest};
 use crate::nodes::Nodes;
@@ -98,6 +99,7 @@ pub(crate) struct Transition {
     has_failed_role_change: bool,
     pub(crate) delayed_monitors: DelayedMonitors,
     pub(crate) fail_count_wait: FailCountWait,
+    pub(crate) missed_failures: MissedFailures,
     pub(crate) attempts: Attempts,
 }
 
@@ -118,6 +120,7 @@ impl Transition {
             has_failed_role_change: false,
             delayed_monitors: DelayedMonitors::default(),
             fail_count_wait: FailCountWait::default(),
+            missed_failures: MissedFailures::default(),
             attempts: Attempts::default(),
         }
     }

@@ -109,6 +109,19 @@ fn alerts_get_the_task_and_the_code_of_a_fencing() {
 }
 
 #[test]
+fn the_first_membership_of_a_starting_controller_runs_no_alerts() {
+    for (state, alerts) in [(State::Starting, 0), (State::Member, 1)] {
+        let mut kit = Kit::member();
+        let options =
+            "<found><crm_config/><alerts><alert id='a' path='/bin/tell'/></alerts></found>";
+        kit.load_options(&ha_xml::Document::parse(options.as_bytes()).expect("XML"));
+        kit.core.fsm.enter(&mut kit.core.rt, state, "test");
+        kit.add_node(4);
+        assert_eq!(kit.count("lrmd", &["CRM_alert_node=\"n4\""]), alerts);
+    }
+}
+
+#[test]
 fn a_failed_fencing_is_logged_and_alerted_as_an_error() {
     let mut kit = Kit::member();
     let options = "<found><crm_config/><alerts><alert id='a' path='/bin/tell'/></alerts></found>";
