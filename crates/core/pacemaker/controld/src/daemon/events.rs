@@ -315,7 +315,17 @@ impl Controller {
     }
 
     pub(super) fn on_attrd(&mut self, event: AttrdEvent) {
-        let AttrdEvent::Unreachable { reason } = event;
+        match event {
+            AttrdEvent::Unreachable { reason } => self.on_attrd_unreachable(&reason),
+            AttrdEvent::Value { attribute, value } if self.fsm.is_dc() => {
+                let Self { transition, rt, attrd, .. } = self;
+                transition.missed_failures.on_value(rt, attrd, &attribute, value.as_deref());
+            }
+            AttrdEvent::Value { .. } => {}
+        }
+    }
+
+    fn on_attrd_unreachable(&mut self, reason: &str) {
         let text = format!(
             "Could not update node attributes: cannot connect to the attribute manager: {reason}"
         );

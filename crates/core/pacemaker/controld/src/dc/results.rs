@@ -373,7 +373,6 @@ impl Results<'_> {
             set("fail-count", value);
         }
         set("last-failure", &time.to_string());
-        self.transition.missed_failures.on_counted(node_id, &suffix);
         self.transition.fail_count_wait.on_requested(
             self.rt.now().mono,
             node_id,

@@ -19,6 +19,15 @@ const QUEUE_MAX: usize = 10_000;
 pub(crate) enum AttrdEvent {
     /// All attempts to connect have failed, so shutdown requests and failures are not recorded.
     Unreachable { reason: String },
+    /// The answer to [`AttrdLink::query`].
+    Value { attribute: Attribute, value: Option<String> },
+}
+
+/// An attribute of one node.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Attribute {
+    pub(crate) node: String,
+    pub(crate) name: String,
 }
 
 #[derive(Debug)]
@@ -27,6 +36,8 @@ struct Update {
     /// Whether the update is being resent after a lost connection. That is done only once, in case
     /// the update is what makes the daemon exit.
     is_repeat: bool,
+    /// The attribute that the request asks for, if it is a query.
+    queried: Option<Attribute>,
 }
 
 #[derive(Debug)]
@@ -70,6 +81,13 @@ impl AttrdLink {
         self.request(rt, Request::Update(update));
     }
 
+    /// Asks for an attribute's value after all earlier updates.
+    pub(crate) fn query(&mut self, rt: &mut Runtime, attribute: Attribute) {
+        let request = Request::Query { name: &attribute.name, node: Some(&attribute.node) };
+        let text = request.to_xml(Sender::Controller);
+        self.send(rt, Update { text, is_repeat: false, queried: Some(attribute) });
+    }
+
     /// Makes all attribute managers forget a remote node and its attributes.
     pub(crate) fn purge(&mut self, rt: &mut Runtime, node: &str) {
         self.request(rt, Request::RemoveNode { node, is_id: false });
@@ -110,7 +128,7 @@ impl AttrdLink {
                     self.send(rt, update);
                 }
             }
-            LinkInput::Frame(frame) => self.on_acknowledgement(frame),
+            LinkInput::Frame(frame) => return self.on_response(rt, frame),
             LinkInput::Closed(reason) => return self.on_closed(rt, reason),
         }
         None
@@ -118,11 +136,15 @@ impl AttrdLink {
 
     /// Removes an acknowledged update and all earlier ones, because the daemon handles them in
     /// order.
-    fn on_acknowledgement(&mut self, frame: &Frame) {
+    fn on_response(&mut self, rt: &mut Runtime, frame: &Frame) -> Option<AttrdEvent> {
         let index = self.in_flight.iter().position(|(id, _)| *id == frame.id);
-        if let Some(index) = index.filter(|_| frame.channel == Channel::Response) {
-            self.in_flight.drain(..=index);
-        }
+        let index = index.filter(|_| frame.channel == Channel::Response)?;
+        let attribute = self.in_flight.drain(..=index).next_back()?.1.queried?;
+        let reply = self.ipc.receive(rt, frame)?;
+        // The daemon acknowledges a query that it cannot answer.
+        let reply = Some(reply.root()).filter(|root| !root.is("ack"))?;
+        let value = attrd::values(reply).first().and_then(|it| it.value).map(str::to_owned);
+        Some(AttrdEvent::Value { attribute, value })
     }
 
     fn on_closed(&mut self, rt: &mut Runtime, reason: &str) -> Option<AttrdEvent> {
@@ -143,7 +165,8 @@ impl AttrdLink {
     }
 
     fn request(&mut self, rt: &mut Runtime, request: Request<'_>) {
-        self.send(rt, Update { text: request.to_xml(Sender::Controller), is_repeat: false });
+        let text = request.to_xml(Sender::Controller);
+        self.send(rt, Update { text, is_repeat: false, queried: None });
     }
 
     fn send(&mut self, rt: &mut Runtime, update: Update) {

@@ -106,6 +106,8 @@ pub(super) struct Kit {
     pub(super) configuration: &'static str,
     /// The `<lrm_resource>` that a query of a node's active resources finds.
     pub(super) shown_history: String,
+    /// The answer to a query of a node attribute.
+    pub(super) attribute: &'static str,
     /// The answer to a query of the ticket states.
     pub(super) tickets: &'static str,
     /// Builds the peers' join confirmations from the round's number.
@@ -182,6 +184,7 @@ impl Kit {
             states: String::new(),
             configuration: "<crm_config/><resources/>",
             shown_history: String::new(),
+            attribute: "",
             tickets: "",
             confirmation: None,
             plans: 0,
@@ -486,6 +489,7 @@ impl Kit {
             "stonith-ng" if text.contains("register") || text.contains("st_notify") => {
                 self.respond(conn, id, "<stonith_command st_clientid=\"me\"/>");
             }
+            "attrd" if text.contains("\"query\"") => self.respond(conn, id, self.attribute),
             "attrd" if !self.attrd_hangs => self.respond(conn, id, "<ack/>"),
             "pengine" => {
                 self.reference = attr(text, "reference").expect("a request has one");

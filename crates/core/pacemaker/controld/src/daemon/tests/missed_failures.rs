@@ -1,54 +1,50 @@
 //! [CTRL-91] Monitor failures that a new DC finds in the CIB.
 
-use super::kit::{Kit, plan};
+use super::kit::{Kit, UUID, plan};
 
-const FAILED_S: i64 = 1_700_000_100;
+const FAILED: &str = "op-status='0' rc-code='7'";
+const UNSET: &str = "<reply/>";
+const EARLIER: &str = "<reply attr_name='a'><node attr_value='1700000099'/></reply>";
+const COUNTED: &str = "<reply attr_name='a'><node attr_value='1700000100'/></reply>";
 
 /// A new DC finds a monitor with call ID 6 and this result on n2. The last action has `last_call`.
-fn new_dc(result: &str, last_call: u32, attributes: &[(&str, i64)]) -> Kit {
-    let pair = |(name, value): &(&str, i64)| {
-        format!("<nvpair id='{name}' name='{name}-web#monitor_1000' value='{value}'/>")
-    };
+/// `last_failure` is the attribute manager's answer.
+fn new_dc(result: &str, last_call: u32, last_failure: &'static str) -> Kit {
     let mut kit = Kit::new();
+    kit.attribute = last_failure;
     kit.states = format!(
-        "<node_state id='2' uname='n2' in_ccm='true'><transient_attributes><instance_attributes>{}\
-         </instance_attributes></transient_attributes><lrm><lrm_resources><lrm_resource id='web'>\
+        "<node_state id='2' uname='n2' in_ccm='true'><lrm><lrm_resources><lrm_resource id='web'>\
          <lrm_rsc_op id='web_last_0' operation='start' interval='0' call-id='{last_call}'/>\
-         <lrm_rsc_op id='web_monitor_1000' operation='monitor' interval='1000' call-id='6' {result} \
-         last-rc-change='{FAILED_S}' transition-key='1:2:0:9e1f3a70-0000-4000-8000-000000000000'/>\
-         </lrm_resource></lrm_resources></lrm></node_state>",
-        String::from_iter(attributes.iter().map(pair))
+         <lrm_rsc_op id='web_last_failure_0' operation_key='web_monitor_1000' operation='monitor' \
+         interval='1000' call-id='6' {result} last-rc-change='1700000100' \
+         transition-key='1:2:0:{UUID}'/></lrm_resource></lrm_resources></lrm></node_state>"
     );
     kit.win_election();
     kit
 }
 
-fn updates(kit: &Kit, name: &str, value: i64) -> usize {
-    kit.count("attrd", &[&format!("{name}-web#monitor_1000"), &format!("\"{value}\""), "\"n2\""])
-}
-
 #[test]
 fn a_failure_without_a_dc_is_counted_once() {
-    let earlier = [("fail-count", 2), ("last-failure", FAILED_S - 1)];
-    for (attributes, count) in [(&[][..], 1), (&earlier, 3)] {
-        let mut kit = new_dc("op-status='0' rc-code='7'", 5, attributes);
+    for last_failure in [UNSET, EARLIER] {
+        let mut kit = new_dc(FAILED, 5, last_failure);
         kit.plan(&plan(50, ""));
-        assert_eq!(updates(&kit, "fail-count", count), 1, "{:?}", kit.sent);
-        assert_eq!(updates(&kit, "last-failure", FAILED_S), 1);
+        let count = ["fail-count-web#monitor_1000", "value++", "\"n2\""];
+        assert_eq!(kit.count("attrd", &count), 1, "{:?}", kit.sent);
+        assert_eq!(kit.count("attrd", &["last-failure-web#monitor_1000", "1700000100"]), 1);
     }
 }
 
 #[test]
 fn other_results_are_not_counted() {
-    for (result, last_call, attributes) in [
-        ("op-status='0' rc-code='7'", 5, &[("last-failure", FAILED_S)][..]),
-        ("op-status='0' rc-code='7'", 7, &[]),
-        ("op-status='0' rc-code='0'", 5, &[]),
-        ("op-status='0' rc-code='190'", 5, &[]),
-        ("op-status='1' rc-code='1'", 5, &[]),
-        ("op-status='-1' rc-code='193'", 5, &[]),
+    for (result, last_call, last_failure) in [
+        (FAILED, 5, COUNTED),
+        (FAILED, 5, "<ack/>"),
+        (FAILED, 7, UNSET),
+        ("op-status='0' rc-code='190'", 5, UNSET),
+        ("op-status='1' rc-code='1'", 5, UNSET),
+        ("op-status='-1' rc-code='193'", 5, UNSET),
     ] {
-        let kit = new_dc(result, last_call, attributes);
-        assert_eq!(kit.count("attrd", &["web#monitor_1000"]), 0, "{result} {last_call}");
+        let kit = new_dc(result, last_call, last_failure);
+        assert_eq!(kit.count("attrd", &["fail-count"]), 0, "{result} {last_call} {last_failure}");
     }
 }

@@ -22,6 +22,8 @@ pub(super) struct Truth {
     pub unconfirmed: BTreeMap<InstanceId, Role>,
     /// The agents' failures since the last cleanup.
     pub failures: Vec<Failure>,
+    /// How many runs of recurring monitors have not returned success, by primitive and node.
+    pub unsuccessful_monitors: BTreeMap<(String, Node), u32>,
     /// Each primitive with each node on which it has ever run.
     pub has_run: BTreeSet<(String, Node)>,
     /// The primitives that the configuration has allowed to run too often.

@@ -22,6 +22,7 @@ pub(super) fn check(
             found.extend(violation.map(|it| Violation { node: Some(node), ..it }));
         };
         report(Checker::Status, wrong_role(partition, member, node, &here));
+        report(Checker::Status, excess_fail_count(partition, member, node));
         let recorded_on = truth.history_node(member, node);
         let pending = recorded_on.and_then(|it| partition.status.pending_action(it, id));
         report(Checker::Status, pending.map(|it| format!("is shown with a pending {it}")));
@@ -40,6 +41,18 @@ pub(super) fn check(
         }
     }
     found
+}
+
+/// A monitor can fail without its agent on a disturbed node, and with success if it expects a
+/// promoted instance.
+fn excess_fail_count(partition: &Partition<'_>, member: Member<'_>, node: Node) -> Option<String> {
+    let truth = partition.truth;
+    let is_countable =
+        !member.resource.is_promotable() && !truth.nodes[&node].may_have_lost_results;
+    let shown = partition.status.monitor_fail_count(node, member.id());
+    let real = truth.unsuccessful_monitors.get(&(member.id().to_owned(), node)).map_or(0, |it| *it);
+    (is_countable && shown > real)
+        .then(|| format!("has the fail count {shown} after {real} failed monitors"))
 }
 
 fn wrong_role(

@@ -147,6 +147,17 @@ impl<'a> Status<'a> {
             .attr("operation")
     }
 
+    /// The sum of the fail counts of a primitive's recurring monitors on a node.
+    pub(super) fn monitor_fail_count(self, node: Node, rsc: &str) -> u32 {
+        let counts = self.attributes(node).filter_map(|(name, value)| {
+            let (id, operation) = name.strip_prefix("fail-count-")?.split_once('#')?;
+            let is_recurring = operation.starts_with("monitor_") && operation != "monitor_0";
+            (is_recurring && id.split(':').next() == Some(rsc))
+                .then(|| value.parse::<u32>().ok())?
+        });
+        counts.sum()
+    }
+
     /// The history IDs of the resources with a failed action or a fail count on a node.
     pub(in crate::stacks::whole::generated) fn failed(
         self,

@@ -162,6 +162,15 @@ impl Driver {
 
     /// Applies the outcome of an action, and returns its exit code.
     pub(super) fn end_agent(&mut self, run: &Run, killed: Option<&ChildEvent>) -> i32 {
+        let (call, code) = (&run.call, self.apply_outcome(run, killed));
+        if call.interval_ms > 0 && code != ocf::OK {
+            let key = (call.rsc.clone(), call.id.node);
+            *self.truth.unsuccessful_monitors.entry(key).or_default() += 1;
+        }
+        code
+    }
+
+    fn apply_outcome(&mut self, run: &Run, killed: Option<&ChildEvent>) -> i32 {
         let call = &run.call;
         let is_signalled = matches!(killed, Some(ChildEvent::Signalled { .. }));
         if is_signalled && call.verb == Verb::Monitor {
