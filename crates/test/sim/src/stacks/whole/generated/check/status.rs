@@ -148,7 +148,11 @@ impl<'a> Status<'a> {
     }
 
     /// The sum of the fail counts of a primitive's recurring monitors on a node.
-    pub(super) fn monitor_fail_count(self, node: Node, rsc: &str) -> u32 {
+    pub(in crate::stacks::whole::generated) fn monitor_fail_count(
+        self,
+        node: Node,
+        rsc: &str,
+    ) -> u32 {
         let counts = self.attributes(node).filter_map(|(name, value)| {
             let (id, operation) = name.strip_prefix("fail-count-")?.split_once('#')?;
             let is_recurring = operation.starts_with("monitor_") && operation != "monitor_0";

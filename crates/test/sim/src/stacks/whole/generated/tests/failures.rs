@@ -1,6 +1,7 @@
 //! Cases with failures that stay in the history.
 
 use super::*;
+use crate::stacks::whole::generated::check::Status;
 
 #[test]
 fn the_guarantees_hold_after_failures() {
@@ -25,4 +26,19 @@ fn a_restart_during_routine_work_is_caught() {
     let mut installed = case.config.clone();
     installed.constraints.push(locate("a", 3, 200));
     assert_caught(Checker::NeedlessStop, &case, &installed);
+}
+
+/// [CTRL-91]
+#[test]
+fn a_failure_during_an_election_counts_once() {
+    let mut case = case(&[Action::PauseMs(Target::Dc, "pacemaker-controld", 60_000)]);
+    case.config.constraints = vec![locate("a", 3, 100)];
+    case.steps.extend([
+        Step(Trigger::AfterMs(0), crash()),
+        Step(Trigger::AfterMs(15_000), Action::Kill(Target::Dc, "pacemaker-controld")),
+    ]);
+    let mut driver = Driver::new(&case, &case.config, TraceRetention::Hash);
+    assert!(driver.run(&case).is_ok(), "{:#?}", driver.story);
+    let status = Status::on(&driver.world, Node(3)).expect("a CIB");
+    assert_eq!(status.monitor_fail_count(Node(3), "a"), 1, "{:#?}", driver.story);
 }
