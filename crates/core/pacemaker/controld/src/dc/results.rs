@@ -144,7 +144,9 @@ impl Results<'_> {
         };
         self.abort(Abort::restart(reason).by(result.key));
         let label = label(number, action, &result);
-        if result.status != ExecStatus::Invalid && result.rc != target_rc && !result.is_replayed {
+        // A cancelled monitor repeats the exit status of its last run.
+        let has_run = !matches!(result.status, ExecStatus::Invalid | ExecStatus::Cancelled);
+        if has_run && result.rc != target_rc && !result.is_replayed {
             if !self.transition.note_unexpected_failure(key) {
                 return;
             }

@@ -59,7 +59,8 @@ fn describe_status_change(change: &Change<'_>, nodes: &Nodes) -> Option<String> 
         ChangeKind::TransientAttributes => {
             let name = name().or_else(|| change.pair_id())?;
             let is_consequence = ["fail-count-", "last-failure-", "shutdown", "#"];
-            if is_consequence.iter().any(|part| name.contains(part)) {
+            let is_health = name.starts_with("#health");
+            if !is_health && is_consequence.iter().any(|part| name.contains(part)) {
                 return None;
             }
             format!("Transient attribute change: {name} on {}", on()?)

@@ -42,6 +42,22 @@ pub(super) fn a_monitor_failure_counts_in_the_transition_that_started_it() {
     }
 }
 
+#[test]
+fn the_cancellation_of_an_earlier_dcs_failing_monitor_is_no_failure() {
+    for (status, failures) in [(ExecStatus::Done, 1), (ExecStatus::Cancelled, 0)] {
+        let mut kit = Kit::idle_dc();
+        let text = format!(
+            "<lrm_rsc_op operation_key='web_monitor_1000' op-status='{}' rc-code='1' \
+             transition-key='1:2:0:9e1f3a70-0000-4000-8000-000000000000'/>",
+            status.number()
+        );
+        let entry = ha_xml::Document::parse(text.as_bytes()).expect("XML");
+        kit.core.results().on_entry(entry.root(), Some("2"));
+        kit.run();
+        assert_eq!(kit.count("attrd", &["fail-count-web"]), failures, "{status}");
+    }
+}
+
 /// [CTRL-87]
 #[test]
 fn only_a_healthy_first_result_of_a_delayed_monitor_lets_the_transition_continue() {
@@ -245,5 +261,20 @@ fn a_large_cluster_calculates_once_for_a_failure_and_its_fail_count() {
         }
         kit.advance(1);
         assert_eq!(kit.count("pengine", &[]), 1);
+    }
+}
+
+#[test]
+fn of_the_built_in_attributes_only_health_is_recorded_as_a_cause() {
+    for (name, events) in [("#health-cpu", 1), ("#feature-set", 0), ("fail-count-a#stop_0", 0)] {
+        let mut kit = Kit::idle_dc();
+        let diff = format!(
+            "<notify t='cib_notify' subt='cib_diff_notify'><cib_update_result><diff format='2'>\
+             <change operation='create' path=\"/cib/status/node_state[@id='2']/transient_attributes\
+             [@id='2']/instance_attributes[@id='s']\"><nvpair id='a' name='{name}' value='red'/>\
+             </change></diff></cib_update_result></notify>"
+        );
+        kit.event("cib_shm", &diff);
+        assert_eq!(kit.count("journal", &["Transient attribute change"]), events, "{name}");
     }
 }
