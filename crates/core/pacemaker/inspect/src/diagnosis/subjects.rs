@@ -170,10 +170,14 @@ impl Diagnosis {
         Some(Cause { text, ..cause })
     }
 
-    /// A node's health, if it is red or keeps resources off the node.
+    /// A node's health, if it is red or lowers the scores of resources there.
     pub(super) fn bad_health(&self, node: NodeIdx) -> Option<&'static str> {
-        let yellow = || self.plan.is_excluded_by_health(node).then_some("yellow");
-        (self.plan.health(node) < 0).then_some("red").or_else(yellow)
+        let repels = || self.plan.is_excluded_by_health(node) || self.plan.health_sum(node) < 0;
+        match self.plan.health(node) {
+            ..0 => Some("red"),
+            0 if repels() => Some("yellow"),
+            _ => None,
+        }
     }
 
     /// The cause, if a blocked resource keeps a node from completing its shutdown.

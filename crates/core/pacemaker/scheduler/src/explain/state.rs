@@ -43,9 +43,9 @@ impl Plan {
         format!("{state} on {}", self.node_list(nodes))
     }
 
-    /// Whether a node is offline, or is connected through a host that is.
+    /// Whether a node is offline, or has lost its connection.
     fn is_out_of_reach(&self, node: NodeIdx) -> bool {
-        !self[node].online || self.lost_host(node).is_some()
+        !self[node].online || self.unmonitored_cause(node).is_some()
     }
 
     /// The offline node that has held the connection to a remote node.
@@ -53,12 +53,23 @@ impl Plan {
         self[self[node].connection?].running_on.iter().copied().find(|it| !self[*it].online)
     }
 
-    /// The cause, if nothing monitors the resources on a remote node because its host is lost.
+    /// The cause, if nothing monitors the resources on a remote node because its host is lost,
+    /// or its connection cannot start again.
     pub fn unmonitored_cause(&self, node: NodeIdx) -> Option<Cause> {
-        let host = self.lost_host(node)?;
+        let Some(host) = self.lost_host(node) else { return self.blocked_connection(node) };
         let (name, host_name) = (&self[node].name, &self[host].name);
         let text = format!("the connection to {name} was on the lost node {host_name}");
         let cause = Cause::new("fencing", text).with_node_origin(self, host);
         Some(cause.with_remedy(format!("Run `systole why {host_name}`.")))
+    }
+
+    fn blocked_connection(&self, node: NodeIdx) -> Option<Cause> {
+        let connection = self[node].connection.filter(|_| self[node].online)?;
+        let start =
+            self.unrunnable_start(connection).filter(|_| self[connection].running_on.is_empty())?;
+        let name = &self[node].name;
+        let text = format!("the connection to {name} is not active and cannot start");
+        let cause = Cause::new("node", text).with_node_origin(self, node);
+        Some(Cause { remedy: self.blocker(connection, start).remedy, ..cause })
     }
 }

@@ -169,11 +169,12 @@ fn an_unseen_remote_node_is_not_fenced_while_all_hosts_are_in_maintenance() {
 }
 
 #[test]
-fn a_yellow_node_is_a_problem_if_only_green_ones_may_be_used() {
-    for (strategy, expected) in [("only-green", 1), ("migrate-on-red", 0)] {
+fn a_yellow_node_is_a_problem_if_that_lowers_its_scores() {
+    for (strategy, expected) in [("only-green", 1), ("progressive", 1), ("migrate-on-red", 0)] {
         let cib = format!(
             "<cib have-quorum='1'><configuration><crm_config><cluster_property_set id='o'><nvpair \
-             id='s' name='node-health-strategy' value='{strategy}'/></cluster_property_set>\
+             id='s' name='node-health-strategy' value='{strategy}'/><nvpair id='y' \
+             name='node-health-yellow' value='-10'/></cluster_property_set>\
              </crm_config><nodes><node id='1' uname='n1'><instance_attributes id='i'><nvpair id='h' \
              name='#health-disk' value='yellow'/></instance_attributes></node></nodes></configuration>\
              <status><node_state id='1' uname='n1' in_ccm='5' crmd='5' join='member' \
@@ -183,4 +184,23 @@ fn a_yellow_node_is_a_problem_if_only_green_ones_may_be_used() {
         let answers = diagnosis.problems().into_iter().map(|it| diagnosis.explain(it).answer);
         assert_eq!(answers.filter(|it| it.contains("health is yellow")).count(), expected);
     }
+}
+
+#[test]
+fn a_remote_node_is_in_an_unknown_state_if_its_connection_cannot_start() {
+    let cib = "<cib have-quorum='0' dc-uuid='1'><configuration><crm_config/><nodes><node id='1' \
+        uname='n1'/><node id='2' uname='n2'/></nodes><resources><primitive id='far' class='ocf' \
+        provider='pacemaker' type='remote'/><primitive id='web' class='lsb' type='web'/>\
+        <primitive id='power' class='stonith' type='fence_x'/></resources></configuration><status>\
+        <node_state id='1' uname='n1' in_ccm='5' crmd='5' join='member' expected='member'/>\
+        <node_state id='2' uname='n2' in_ccm='0' crmd='0' join='down' expected='down'/>\
+        <node_state id='far' uname='far' remote_node='true' in_ccm='5' node_fenced='0'><lrm id='far'>\
+        <lrm_resources><lrm_resource id='web' class='lsb' type='web'><lrm_rsc_op id='web_last_0' \
+        operation='start' interval='0' call-id='3' rc-code='0' op-status='0' transition-key='1:1:0:x'/>\
+        </lrm_resource></lrm_resources></lrm></node_state></status></cib>";
+    let diagnosis = diagnose(&Document::parse(cib.as_bytes()).unwrap());
+    let answers = diagnosis.problems().into_iter().map(|it| diagnosis.explain(it).answer);
+    let answers = Vec::from_iter(answers).join("\n");
+    assert!(answers.contains("Node far is in an unknown state"), "{answers}");
+    assert!(answers.contains("web was running on far"), "{answers}");
 }
