@@ -38,7 +38,7 @@ pub struct Hold {
     pub held: Held,
     /// The resources whose starts or promotions are held.
     pub resources: Selection,
-    /// The node whose state is in doubt.
+    /// The node whose state is in doubt, or `ticket ID` for a ticket.
     pub node: String,
     /// The reason for the hold, as a clause in which "it" is the resource, or the node that is not
     /// fenced.

@@ -13,7 +13,7 @@ use crate::late_arrivals::{PendingMigration, pending_arrivals, pending_migration
 use crate::notable::Notable;
 use crate::reach::{Constraints, Permitted};
 use crate::remotes::Remotes;
-use crate::{guests, members, readdressed, unreachable};
+use crate::{guests, leases, members, readdressed, unreachable};
 
 /// What the history leaves open about members without a controller and remote nodes without a host.
 #[derive(Debug, Default)]
@@ -64,6 +64,7 @@ impl Doubts {
         let absences = absences::find(cib.root(), &remotes, &constraints);
         verdict.holds.extend(absences.iter().filter_map(Absence::hold));
         verdict.holds.extend(readdressed::holds(cib, unpack_options, &constraints));
+        verdict.holds.extend(leases::holds(cib.root(), &constraints, unpack_options.now));
         let migrating = pending_migrations(cib.root(), notable);
         Self {
             verdict,

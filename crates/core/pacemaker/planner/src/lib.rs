@@ -17,6 +17,7 @@ mod expiry;
 mod guard;
 mod guests;
 mod late_arrivals;
+mod leases;
 mod lost_probes;
 mod members;
 mod migrations;

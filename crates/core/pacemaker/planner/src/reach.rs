@@ -3,7 +3,7 @@
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 
-use cib_status::nodes;
+use cib_status::{Held, nodes};
 use ha_xml::{Document, NodeRef};
 use pcmk_types::boolean::is_true;
 use pcmk_types::key::clone_strip;
@@ -36,6 +36,12 @@ impl<'a> Constraints<'a> {
     pub(crate) fn allowed_on(&self, node: &str) -> BTreeSet<String> {
         let all = self.reach_on(node).into_iter();
         all.filter(|(_, reach)| *reach == Reach::Start).map(|(id, _)| id).collect()
+    }
+
+    /// The primitives that need a ticket in order to start, or to be promoted.
+    pub(crate) fn needing_ticket(&self, ticket: &str, held: Held) -> BTreeSet<String> {
+        let find = |plan: &Plan| plan.needing_ticket(ticket, held == Held::Promotion);
+        self.plan().map(find).unwrap_or_default()
     }
 
     /// Whether the configuration keeps the cluster from acting on a primitive on a node.

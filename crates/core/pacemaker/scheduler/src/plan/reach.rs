@@ -1,7 +1,7 @@
-//! Determines from the location constraints alone, regardless of the status, whether a primitive
-//! may be started or probed on a node.
+//! Determines from the constraints alone, regardless of the status, whether a primitive may be
+//! started or probed on a node, and whether it needs a ticket.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use ha_xml::NodeRef;
 use pcmk_types::score::INFINITY;
@@ -9,7 +9,8 @@ use sched_model::role::Discovery;
 use sched_model::{NodeIdx, ResourceKind, Role, RscFlags, RscIdx};
 
 use super::Plan;
-use crate::constraints::Location;
+use crate::common::resources::{lineage, primitives};
+use crate::constraints::{Location, TicketConstraint};
 
 /// Whether a primitive may be started, only probed, or neither on a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -54,6 +55,18 @@ impl Plan {
             self.collect_reach(top, node, restrictions, &mut found);
         }
         found
+    }
+
+    /// The configured IDs of the primitives that need a ticket in order to start, or to be promoted.
+    pub fn needing_ticket(&self, ticket: &str, is_promotion: bool) -> BTreeSet<String> {
+        let applies = |it: &TicketConstraint| {
+            *it.ticket == *ticket && (is_promotion || it.role != Role::Promoted)
+        };
+        let needs = |rsc: &RscIdx| {
+            lineage(self, *rsc).any(|it| self.constraints.tickets.of(it).iter().any(applies))
+        };
+        let all = primitives(self).into_iter();
+        all.filter(needs).map(|rsc| self[rsc].def.id.to_string()).collect()
     }
 
     fn own_locations(&self, rsc: RscIdx) -> impl Iterator<Item = &Location> {

@@ -54,6 +54,25 @@ pub(super) fn failover(mix: &str) {
     lab.audit();
 }
 
+/// [PLAN-19] A site whose booth is stopped does not start the resource after its lease has expired.
+pub(super) fn expired_lease(mix: &str) {
+    let lab = start(mix);
+    lab.ok(1, "booth grant -w web");
+    lab.expect_history(&["start n1"]);
+
+    lab.ok(1, "crm_attribute --node n1 --name standby --update on");
+    expect_holder(&lab, Some(2), &[2]);
+    lab.expect_history(&["start n1", "stop n1", "start n2"]);
+    lab.ok(1, "crm_resource --resource booth --meta --set-parameter target-role -v Stopped");
+    lab.ok(1, "crm_attribute --node n1 --name standby --update off");
+    lab.wait(1, "crm_mon -1 | grep \"booth's lease\"");
+
+    lab.ok(1, "crm_resource --resource booth --meta --delete-parameter target-role");
+    expect_holder(&lab, Some(2), &SITES);
+    assert_eq!(lab.history(), ["start n1", "stop n1", "start n2"]);
+    lab.audit();
+}
+
 /// Waits until booth and the CIB of each listed site agree on the site that holds the ticket.
 #[track_caller]
 fn expect_holder(lab: &CompanionLab, holder: Option<u32>, sites: &[u32]) {
