@@ -97,6 +97,17 @@ fn the_side_without_quorum_is_lost_even_if_it_reports_first() {
 }
 
 #[test]
+fn a_split_explains_a_stop_although_another_side_is_idle() {
+    let mut journals = Journals::with_web_on_n2();
+    journals.loses(105, "n1", "n2", false);
+    journals.loses(105, "n2", "n1", false);
+    journals.add(106, "n1", Event::DcIdle);
+    journals.action(108, "n2", "stop", ocf::OK);
+    let summary = journals.only_incident().summary();
+    assert!(summary.starts_with("Cause: The cluster split"), "{summary}");
+}
+
+#[test]
 fn a_paused_node_is_lost_although_both_sides_have_quorum() {
     let mut journals = Journals::with_web_on_n2();
     journals.loses(105, "n1", "n2", true);

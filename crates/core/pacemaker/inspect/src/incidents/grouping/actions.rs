@@ -32,6 +32,8 @@ impl Grouper {
         let draft = absent.or(owner.filter(|it| self.drafts[*it].is_open));
         let draft = draft.or_else(|| self.drafts.explain_stop(now, resource));
         let draft = draft.or_else(|| self.incident_of_host(&action.node));
+        // [JOURNAL-6] After a split, one DC can be idle before another has been elected.
+        let draft = draft.or(self.split);
         let draft = draft.or_else(|| self.resume_transition(now));
         let draft = draft.unwrap_or_else(|| self.add(now, Cause::Unknown));
         self.assign_outages(draft);

@@ -73,6 +73,8 @@ struct Grouper {
     connected: BTreeSet<String>,
     /// Whether each running node has quorum.
     quorate: BTreeMap<String, bool>,
+    /// The latest split, unless a node has had quorum since.
+    split: Option<usize>,
     partition_sizes: BTreeMap<String, usize>,
     boots: BTreeMap<String, Boot>,
 }
@@ -137,6 +139,7 @@ impl Grouper {
             }
             Event::Quorum { quorate, members } => {
                 self.quorate.insert(recorder.into(), *quorate);
+                self.split.take_if(|_| *quorate);
                 self.partition_sizes.insert(recorder.into(), *members);
             }
             Event::DaemonFailed { node, daemon, reason } => {

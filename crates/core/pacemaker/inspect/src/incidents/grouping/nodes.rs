@@ -125,7 +125,9 @@ impl Grouper {
                 .or_else(|| self.drafts.find_open(|draft| draft.has_failed_stop_on(node)))
                 .unwrap_or_else(|| self.incident_for_loss(loss, node));
             self.drafts.reopen(draft, loss.noticed_ms);
-            if loss.kind != LossKind::Split {
+            if loss.kind == LossKind::Split {
+                self.split = Some(draft);
+            } else {
                 self.absent.insert(node.clone(), draft);
                 self.missed_ms.entry(node.clone()).or_insert(loss.noticed_ms);
                 self.on_controller_gone(node);
