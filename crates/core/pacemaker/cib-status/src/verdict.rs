@@ -47,6 +47,8 @@ pub struct Hold {
     pub remedy: String,
 }
 
+const TICKET: &str = "ticket ";
+
 /// What a [`Hold`] prevents.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Held {
@@ -124,6 +126,25 @@ impl Hold {
             ),
             remedy: format!("Start Pacemaker on {node}, or fence that node."),
         }
+    }
+
+    /// [PLAN-19] A hold for the resources that need a ticket whose lease has expired.
+    pub fn for_expired_lease(held: Held, resources: Selection, ticket: &str) -> Self {
+        Self {
+            held,
+            resources,
+            node: format!("{TICKET}{ticket}"),
+            reason: format!("it needs ticket {ticket}, and booth's lease on that has expired"),
+            remedy: format!(
+                "Start booth at this site. If no other site can hold the ticket, run `crm_ticket \
+                 -t {ticket} -D expires` instead."
+            ),
+        }
+    }
+
+    /// The ticket, if the hold is for an expired lease.
+    pub fn ticket(&self) -> Option<&str> {
+        self.node.strip_prefix(TICKET)
     }
 
     /// Whether the hold applies to this task of a resource.

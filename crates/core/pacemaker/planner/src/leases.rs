@@ -6,6 +6,10 @@ use pcmk_types::boolean::is_true;
 
 use crate::reach::Constraints;
 
+/// A grant by hand, or in booth's manual mode, has no lease, and its `expires` is not after the
+/// grant. But booth can round that time up by a second at each of its restarts.
+const DRIFT_S: i64 = 60;
+
 /// Holds the starts and promotions that need such a ticket, because another site may have it.
 pub(crate) fn holds(cib: NodeRef<'_>, constraints: &Constraints<'_>, now_s: i64) -> Vec<Hold> {
     let tickets = cib.child("status").and_then(|status| status.child("tickets"));
@@ -13,16 +17,7 @@ pub(crate) fn holds(cib: NodeRef<'_>, constraints: &Constraints<'_>, now_s: i64)
     let expired = states.filter(|state| has_expired(*state, now_s)).filter_map(NodeRef::xml_id);
     let hold = |ticket: &str, held: Held| {
         let ids = constraints.needing_ticket(ticket, held);
-        (!ids.is_empty()).then(|| Hold {
-            held,
-            resources: Selection::Only(ids),
-            node: format!("ticket {ticket}"),
-            reason: format!("it needs ticket {ticket}, and booth's lease on that has expired"),
-            remedy: format!(
-                "Start booth at this site. If no other site can hold the ticket, run `crm_ticket \
-                 -t {ticket} -D expires` instead."
-            ),
-        })
+        (!ids.is_empty()).then(|| Hold::for_expired_lease(held, Selection::Only(ids), ticket))
     };
     expired
         .flat_map(|id| [Held::Start, Held::Promotion].map(|held| hold(id, held)))
@@ -30,14 +25,14 @@ pub(crate) fn holds(cib: NodeRef<'_>, constraints: &Constraints<'_>, now_s: i64)
         .collect()
 }
 
-/// A grant by hand, or in booth's manual mode, has no lease. It keeps an earlier `expires`, which
-/// booth may have rounded up.
 fn has_expired(state: NodeRef<'_>, now_s: i64) -> bool {
     let time = |name| state.attr(name)?.parse::<i64>().ok();
     let Some((granted_s, expires_s)) = time("last-granted").zip(time("expires")) else {
         return false;
     };
-    is_true(state.attr("granted")) && granted_s.saturating_add(1) < expires_s && expires_s < now_s
+    is_true(state.attr("granted"))
+        && granted_s.saturating_add(DRIFT_S) < expires_s
+        && expires_s < now_s
 }
 
 #[cfg(test)]
@@ -80,7 +75,7 @@ mod tests {
     fn other_tickets_hold_nothing() {
         for state in [
             "granted='true' last-granted='100' expires='1000'",
-            "granted='true' last-granted='100' expires='101'",
+            "granted='true' last-granted='100' expires='160'",
             "granted='true' last-granted='100'",
             "granted='false' last-granted='100' expires='999'",
         ] {

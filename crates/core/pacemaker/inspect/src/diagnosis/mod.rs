@@ -93,6 +93,14 @@ impl Diagnosis {
             (!self.plan.quorate, "This partition has no quorum."),
             (!has_dc, "There is no DC, so no action is executed and the status may be outdated."),
         ];
-        conditions.iter().filter(|(holds, _)| *holds).map(|(_, text)| (*text).to_owned()).collect()
+        let general = conditions.into_iter().filter(|it| it.0).map(|it| it.1.to_owned());
+        let leases = self.plan.verdict.holds.iter().filter_map(|hold| {
+            let (ticket, remedy) = (hold.ticket()?, &hold.remedy);
+            Some(format!(
+                "The lease on ticket {ticket} has expired, so another site may be running its \
+                 resources. {remedy}"
+            ))
+        });
+        general.chain(std::collections::BTreeSet::from_iter(leases)).collect()
     }
 }

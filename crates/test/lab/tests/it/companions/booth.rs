@@ -60,6 +60,8 @@ pub(super) fn expired_lease(mix: &str) {
     lab.ok(1, "booth grant -w web");
     lab.expect_history(&["start n1"]);
 
+    // The test's short lease would need several renewals to count.
+    lab.ok(1, "crm_ticket --ticket web --set-attr last-granted --attr-value 1700000000");
     lab.ok(1, "crm_attribute --node n1 --name standby --update on");
     expect_holder(&lab, Some(2), &[2]);
     lab.expect_history(&["start n1", "stop n1", "start n2"]);
