@@ -137,7 +137,7 @@ impl Hold {
             reason: format!("it needs ticket {ticket}, and booth's lease on that has expired"),
             remedy: format!(
                 "Start booth at this site. If no other site can hold the ticket, run `crm_ticket \
-                 -t {ticket} -D expires` instead."
+                 -t {ticket} -S expires -v 0` instead."
             ),
         }
     }

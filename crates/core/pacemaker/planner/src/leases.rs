@@ -38,28 +38,38 @@ fn has_expired(state: NodeRef<'_>, now_s: i64) -> bool {
 #[cfg(test)]
 mod tests {
     use ha_xml::Document;
-    use sched_model::UnpackOptions;
+    use sched_model::{Cluster, UnpackOptions};
 
-    use crate::{Hold, Planner};
+    use crate::{Hold, Input, Planner};
 
-    /// The held actions at the time 1000.
-    fn held(ticket_state: &str) -> Vec<String> {
+    fn options() -> UnpackOptions {
+        UnpackOptions { now: 1000, ..UnpackOptions::default() }
+    }
+
+    fn input(ticket_state: &str) -> Input {
         let cib = format!(
             "<cib><configuration><nodes><node id='1' uname='n1'/></nodes><resources><primitive \
              id='free' class='lsb' type='a'/><group id='g'><primitive id='web' class='lsb' type='a'/>\
              </group><clone id='c'><meta_attributes id='m'><nvpair id='p' name='promotable' \
              value='true'/></meta_attributes><primitive id='db' class='ocf' provider='a' type='a'/>\
-             </clone></resources><constraints><rsc_ticket id='x' ticket='t'><resource_set id='s'>\
-             <resource_ref id='g'/></resource_set></rsc_ticket><rsc_ticket id='y' ticket='t' rsc='c' \
+             </clone><bundle id='b'><podman image='i'/><network control-port='3122'/><primitive \
+             id='inner' class='lsb' type='a'/></bundle></resources><constraints><rsc_ticket id='w' \
+             ticket='t' rsc='inner'/>\
+             <rsc_ticket id='x' ticket='t'><resource_set id='s'>\
+             <resource_ref id='g'/></resource_set></rsc_ticket><rsc_ticket id='y' ticket='t' rsc='db' \
              rsc-role='Promoted'/><rsc_ticket id='z' ticket='other' rsc='free'/></constraints>\
              </configuration><status><tickets><ticket_state id='t' {ticket_state}/></tickets></status>\
              </cib>"
         );
-        let options = UnpackOptions { now: 1000, ..UnpackOptions::default() };
-        let input = Planner::default().prepare(Document::parse(cib.as_bytes()).unwrap(), options);
+        Planner::default().prepare(Document::parse(cib.as_bytes()).unwrap(), options())
+    }
+
+    fn held(ticket_state: &str) -> Vec<String> {
+        let input = input(ticket_state);
         let holds = input.doubts.holds().iter();
         let covered = |hold: &Hold| {
-            let ids = ["free", "web", "db"].into_iter().filter(|id| hold.resources.contains(id));
+            let ids =
+                ["free", "web", "db", "inner"].into_iter().filter(|id| hold.resources.contains(id));
             Vec::from_iter(ids.map(|id| format!("{} {id}", hold.held.task())))
         };
         holds.flat_map(covered).collect()
@@ -68,7 +78,17 @@ mod tests {
     #[test]
     fn an_expired_lease_holds_what_needs_the_ticket() {
         let expired = held("granted='true' last-granted='100' expires='999'");
-        assert_eq!(expired, ["start web", "promote web", "promote db"]);
+        assert_eq!(
+            expired,
+            ["start web", "start inner", "promote web", "promote db", "promote inner"]
+        );
+    }
+
+    #[test]
+    fn the_end_of_a_lease_causes_a_recheck() {
+        let cib = input("granted='true' last-granted='100' expires='1200'").cib;
+        let cluster = Cluster::unpack_with_options(&cib, options()).unwrap();
+        assert_eq!(cluster.recheck_by, Some(1201));
     }
 
     #[test]

@@ -3,7 +3,7 @@
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 
-use cib_status::{Held, nodes};
+use cib_status::{Held, Verdict, nodes};
 use ha_xml::{Document, NodeRef};
 use pcmk_types::boolean::is_true;
 use pcmk_types::key::clone_strip;
@@ -70,9 +70,12 @@ impl<'a> Constraints<'a> {
 
     fn plan(&self) -> Option<&Plan> {
         let read = || {
-            Cluster::unpack_with_options(&without_status(self.cib), self.unpack_options)
-                .ok()
-                .map(Plan::check)
+            // The constraints must be read as in the DC's input.
+            let mut input = without_status(self.cib);
+            let root = input.root().id();
+            cib_status::add(&mut input, root, "status", &[]);
+            Verdict::default().write(&mut input);
+            Cluster::unpack_with_options(&input, self.unpack_options).ok().map(Plan::check)
         };
         self.plan.get_or_init(read).as_ref()
     }

@@ -81,6 +81,11 @@ impl Cluster {
                     format!("Granted ticket '{id}' is in standby-mode")
                 });
             }
+            // [PLAN-19] The holds begin when the lease has ended.
+            let is_leased = ticket.granted && self.verdict.is_planned;
+            if let Some(end) = state.attr("expires").and_then(integer).filter(|_| is_leased) {
+                self.recheck_at(end.saturating_add(1));
+            }
         }
     }
 

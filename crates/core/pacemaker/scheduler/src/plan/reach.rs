@@ -62,8 +62,10 @@ impl Plan {
         let applies = |it: &TicketConstraint| {
             *it.ticket == *ticket && (is_promotion || it.role != Role::Promoted)
         };
+        // [SCHED-83] A bundle's ticket constraints are stored with its inner resource.
         let needs = |rsc: &RscIdx| {
-            lineage(self, *rsc).any(|it| self.constraints.tickets.of(it).iter().any(applies))
+            let mut owners = lineage(self, *rsc).map(|it| self.bundled_resource(it).unwrap_or(it));
+            owners.any(|it| self.constraints.tickets.of(it).iter().any(applies))
         };
         let all = primitives(self).into_iter();
         all.filter(needs).map(|rsc| self[rsc].def.id.to_string()).collect()
