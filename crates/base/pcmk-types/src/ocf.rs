@@ -32,6 +32,15 @@ pub const DEGRADED_PROMOTED: i32 = 191;
 /// The action is pending and has no exit status yet.
 pub const UNKNOWN: i32 = 193;
 
+/// The exit status that a degraded resource would have if it were healthy.
+pub fn without_degradation(rc: i32) -> i32 {
+    match rc {
+        DEGRADED => OK,
+        DEGRADED_PROMOTED => PROMOTED,
+        other => other,
+    }
+}
+
 /// An exit status as logs and tools print it (`services_ocf_exitcode_str` in Pacemaker 2.1.9,
 /// built without the deprecated statuses).
 pub fn agent_status_text(status: i32) -> &'static str {

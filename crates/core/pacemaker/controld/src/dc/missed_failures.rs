@@ -4,11 +4,10 @@ use std::collections::BTreeMap;
 
 use cib_status::{Entry, History};
 use ha_xml::NodeRef;
-use pcmk_types::ExecStatus;
 use pcmk_types::key::parse_op_key;
+use pcmk_types::{ExecStatus, ocf};
 use sansio::edge::Level;
 
-use super::results::without_degradation;
 use crate::links::attrd::{AttrdLink, Attribute};
 use crate::runtime::Runtime;
 
@@ -90,6 +89,6 @@ fn failed_monitors(history: History<'_>) -> impl Iterator<Item = (String, i64)> 
 
 fn has_failed(entry: Entry<'_>) -> bool {
     let is_unexecuted = matches!(entry.status(), Some(ExecStatus::Cancelled | ExecStatus::Invalid));
-    let results = entry.rc().map(without_degradation).zip(entry.expected_rc());
+    let results = entry.rc().map(ocf::without_degradation).zip(entry.expected_rc());
     !is_unexecuted && !entry.is_pending() && results.is_some_and(|(rc, expected)| rc != expected)
 }

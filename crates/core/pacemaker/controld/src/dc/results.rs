@@ -43,7 +43,7 @@ struct ActionResult<'a> {
 impl<'a> ActionResult<'a> {
     fn read(entry: NodeRef<'a>, node_id: Option<&'a str>) -> Self {
         let number = |name: &str| entry.attr(name).and_then(|text| text.parse().ok());
-        let rc = without_degradation(number("rc-code").unwrap_or(-1));
+        let rc = ocf::without_degradation(number("rc-code").unwrap_or(-1));
         Self {
             key: entry.attr("operation_key").unwrap_or_default(),
             node: entry.attr("on_node").unwrap_or("unknown node"),
@@ -64,15 +64,6 @@ impl<'a> ActionResult<'a> {
         };
         let is_missed = mutant::active("CTRL-61/weaken") && action.header.operation != Task::Stop;
         is_unexecuted && !is_missed && !mutant::active("CTRL-61/remove")
-    }
-}
-
-/// A degraded resource counts as healthy.
-pub(super) fn without_degradation(rc: i32) -> i32 {
-    match rc {
-        ocf::DEGRADED => ocf::OK,
-        ocf::DEGRADED_PROMOTED => ocf::PROMOTED,
-        other => other,
     }
 }
 
