@@ -128,16 +128,22 @@ impl Hold {
         }
     }
 
-    /// [PLAN-19] A hold for the resources that need a ticket whose lease has expired.
-    pub fn for_expired_lease(held: Held, resources: Selection, ticket: &str) -> Self {
+    /// [PLAN-19] A hold for the resources that need a ticket whose lease has expired. The remedy
+    /// uses the time of the grant, because booth replaces a missing or much older `expires`.
+    pub fn for_expired_lease(
+        held: Held,
+        resources: Selection,
+        ticket: &str,
+        granted_s: i64,
+    ) -> Self {
         Self {
             held,
             resources,
             node: format!("{TICKET}{ticket}"),
             reason: format!("it needs ticket {ticket}, and booth's lease on that has expired"),
             remedy: format!(
-                "Start booth at this site. If no other site can hold the ticket, run `crm_ticket \
-                 -t {ticket} -S expires -v 0` instead."
+                "Make sure that booth runs at this site. If no other site can hold the ticket, run \
+                 `crm_ticket -t {ticket} -S expires -v {granted_s}` instead."
             ),
         }
     }

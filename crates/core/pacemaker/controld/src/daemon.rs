@@ -250,7 +250,9 @@ impl Controller {
             Timer::RuleChange => {
                 Options::query(rt, &mut self.cib);
                 rt.journal(&event_journal::Event::DcBusy { is_recheck: true });
-                self.abort(Abort::restart("A date rule has changed its result"));
+                self.abort(Abort::restart(
+                    "A date rule has changed its result, or a lease has ended",
+                ));
             }
             Timer::AlertRules => Options::query(rt, &mut self.cib),
             Timer::QuorumSettled => self.abort(Abort::restart("Quorum gained")),

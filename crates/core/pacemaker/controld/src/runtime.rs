@@ -55,7 +55,7 @@ sansio::timers! {
         Respawn => "return",
         /// `cluster-recheck-interval`, or the time that the scheduler asked for.
         Recheck => "recheck",
-        /// A date rule of the current graph has changed its result.
+        /// A date rule of the current graph has changed its result, or a ticket's lease has ended.
         RuleChange => "rule",
         /// A rule in the configuration of the alerts may have changed its result.
         AlertRules => "alerts",

@@ -6,33 +6,32 @@ use pcmk_types::boolean::is_true;
 
 use crate::reach::Constraints;
 
-/// A grant by hand, or in booth's manual mode, has no lease, and its `expires` is not after the
-/// grant. But booth can round that time up by a second at each of its restarts.
+/// A grant in booth's manual mode has no lease, and its `expires` is not after the grant. But
+/// booth can round that time up by a second at each of its restarts.
 const DRIFT_S: i64 = 60;
 
 /// Holds the starts and promotions that need such a ticket, because another site may have it.
 pub(crate) fn holds(cib: NodeRef<'_>, constraints: &Constraints<'_>, now_s: i64) -> Vec<Hold> {
     let tickets = cib.child("status").and_then(|status| status.child("tickets"));
     let states = tickets.into_iter().flat_map(NodeRef::elements);
-    let expired = states.filter(|state| has_expired(*state, now_s)).filter_map(NodeRef::xml_id);
-    let hold = |ticket: &str, held: Held| {
+    let expired = states.filter_map(|state| state.xml_id().zip(expired_grant(state, now_s)));
+    let hold = |(ticket, granted_s): (&str, i64), held: Held| {
         let ids = constraints.needing_ticket(ticket, held);
-        (!ids.is_empty()).then(|| Hold::for_expired_lease(held, Selection::Only(ids), ticket))
+        (!ids.is_empty())
+            .then(|| Hold::for_expired_lease(held, Selection::Only(ids), ticket, granted_s))
     };
     expired
-        .flat_map(|id| [Held::Start, Held::Promotion].map(|held| hold(id, held)))
+        .flat_map(|grant| [Held::Start, Held::Promotion].map(|held| hold(grant, held)))
         .flatten()
         .collect()
 }
 
-fn has_expired(state: NodeRef<'_>, now_s: i64) -> bool {
+/// The time of a ticket's grant, if its lease has expired.
+fn expired_grant(state: NodeRef<'_>, now_s: i64) -> Option<i64> {
     let time = |name| state.attr(name)?.parse::<i64>().ok();
-    let Some((granted_s, expires_s)) = time("last-granted").zip(time("expires")) else {
-        return false;
-    };
-    is_true(state.attr("granted"))
-        && granted_s.saturating_add(DRIFT_S) < expires_s
-        && expires_s < now_s
+    let (granted_s, expires_s) = time("last-granted").zip(time("expires"))?;
+    let is_lease = granted_s.saturating_add(DRIFT_S) < expires_s;
+    (is_true(state.attr("granted")) && is_lease && expires_s < now_s).then_some(granted_s)
 }
 
 #[cfg(test)]
@@ -85,10 +84,13 @@ mod tests {
     }
 
     #[test]
-    fn the_end_of_a_lease_causes_a_recheck() {
+    fn a_graph_is_valid_until_the_lease_has_ended() {
         let cib = input("granted='true' last-granted='100' expires='1200'").cib;
         let cluster = Cluster::unpack_with_options(&cib, options()).unwrap();
-        assert_eq!(cluster.recheck_by, Some(1201));
+        assert_eq!(
+            scheduler::Plan::make(cluster, Default::default()).graph().settings.valid_until,
+            Some(1201)
+        );
     }
 
     #[test]

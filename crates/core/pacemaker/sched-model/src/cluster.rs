@@ -32,6 +32,8 @@ pub struct Ticket {
     pub standby: bool,
     /// When the ticket was last granted, in seconds since the epoch.
     pub last_granted: Option<i64>,
+    /// The end of booth's lease, in seconds since the epoch.
+    pub expires: Option<i64>,
     /// Whether the ticket is not granted, although a resource has the role that needs it.
     pub is_missed: bool,
 }

@@ -74,17 +74,13 @@ impl Cluster {
             if let Some(when) = state.attr("last-granted") {
                 ticket.last_granted = Some(integer(when).unwrap_or(0));
             }
+            ticket.expires = state.attr("expires").and_then(integer);
             let have = if ticket.granted { "have" } else { "do not have" };
             self.reports.info("unpack_ticket_state", || format!("We {have} ticket '{id}'"));
             if ticket.granted && ticket.standby {
                 self.reports.info("unpack_ticket_state", || {
                     format!("Granted ticket '{id}' is in standby-mode")
                 });
-            }
-            // [PLAN-19] The holds begin when the lease has ended.
-            let is_leased = ticket.granted && self.verdict.is_planned;
-            if let Some(end) = state.attr("expires").and_then(integer).filter(|_| is_leased) {
-                self.recheck_at(end.saturating_add(1));
             }
         }
     }

@@ -253,6 +253,13 @@ fn settings(cluster: &Cluster) -> GraphSettings {
         batch_limit: Some(option(&cluster::BATCH_LIMIT)),
         migration_limit: has_migration_limit.then_some(migration_limit),
         recheck_by: cluster.recheck_by.into_iter().chain(cluster.next_rule_change.get()).min(),
-        valid_until: cluster.next_rule_change.get().filter(|_| cluster.verdict.is_planned),
+        valid_until: valid_until(cluster).filter(|_| cluster.verdict.is_planned),
     }
+}
+
+/// [CTRL-86] The next time at which a date rule changes its result or a lease has ended.
+fn valid_until(cluster: &Cluster) -> Option<i64> {
+    let granted = cluster.tickets.values().filter(|ticket| ticket.granted);
+    let ends = granted.filter_map(|ticket| Some(ticket.expires?.saturating_add(1)));
+    ends.filter(|end| *end > cluster.now).chain(cluster.next_rule_change.get()).min()
 }
