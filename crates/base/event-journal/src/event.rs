@@ -278,11 +278,7 @@ impl ActionResult {
     /// A result without a duration, reason or output. A degraded resource counts as healthy.
     pub fn new(status: ExecStatus, exit: i32, expected: i32) -> Self {
         let is_done = status == ExecStatus::Done;
-        let state = match exit {
-            ocf::DEGRADED => ocf::OK,
-            ocf::DEGRADED_PROMOTED => ocf::PROMOTED,
-            other => other,
-        };
+        let state = ocf::without_degradation(exit);
         Self {
             exit: is_done.then_some(state),
             has_failed: !is_done || state != expected,

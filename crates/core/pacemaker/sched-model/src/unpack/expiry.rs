@@ -178,11 +178,7 @@ impl Cluster {
         expired: bool,
     ) {
         let rsc = op.rsc;
-        let effective = match op.rc {
-            ocf::DEGRADED => ocf::OK,
-            ocf::DEGRADED_PROMOTED => ocf::PROMOTED,
-            rc => rc,
-        };
+        let effective = ocf::without_degradation(op.rc);
         if effective != op.rc {
             op.rc = effective;
             if !expired && (!self[op.node].shutdown || self[op.node].online) {
