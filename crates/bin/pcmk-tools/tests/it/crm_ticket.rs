@@ -159,6 +159,26 @@ fn a_new_grant_is_later_than_the_revoked_one() {
     assert!(ours.files["cib.xml"].contains("last-granted=\"9000000001\""), "{}", ours.err);
 }
 
+/// [PLAN-19]
+#[test]
+fn only_a_grant_that_expires_in_the_future_has_a_lease() {
+    let both = both();
+    for (options, lease) in [
+        ("--revoke -S expires -v 9000000000", None),
+        ("--grant -S expires -v 1700000000", None),
+        ("--grant -S expires -v 9000000000", Some("9000000000")),
+        ("-S expires -v 9000000001", Some("9000000001")),
+        ("--grant -S expires -v 1700000000", Some("9000000001")),
+        ("--standby", Some("9000000001")),
+        ("--grant", Some("0")),
+    ] {
+        let args = words(&format!("-t tb --force {options}"));
+        let ours = both.places()[0].run("crm_ticket", &args, "");
+        let rest = ours.files["cib.xml"].split_once("lease-end=\"");
+        assert_eq!(rest.and_then(|it| it.1.split('"').next()), lease, "{options}");
+    }
+}
+
 /// There are enough tickets and attributes to resize Pacemaker's hash tables, which determine the
 /// order.
 #[test]

@@ -181,8 +181,13 @@ impl WhyReport {
     /// The answer to `systole why` without a name, if there is no problem.
     fn all_clear(&self) -> Option<String> {
         (self.overview.topics.is_empty() && self.transitions.is_empty()).then(|| {
-            "Nothing is wrong with any node or resource. `systole check` looks for risks."
-                .to_owned()
+            let subject = match self.warnings.is_empty() {
+                true => "Nothing",
+                false => "Apart from the warning, nothing",
+            };
+            format!(
+                "{subject} is wrong with any node or resource. `systole check` looks for risks."
+            )
         })
     }
 

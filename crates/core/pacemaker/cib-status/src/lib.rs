@@ -10,6 +10,7 @@ mod history;
 mod node;
 mod record;
 mod recovery;
+mod ticket;
 mod verdict;
 
 pub use edit::{add, set};
@@ -20,4 +21,5 @@ pub use node::{
 };
 pub use record::{Record, Times};
 pub use recovery::{FAILING_CALL, KNOWN_FAILURE, RECOVERED, Recovery, failure_mark};
+pub use ticket::{LEASE_END, TicketState, lease_remedy};
 pub use verdict::{Held, Hold, Selection, Verdict};

@@ -38,7 +38,7 @@ pub struct Hold {
     pub held: Held,
     /// The resources whose starts or promotions are held.
     pub resources: Selection,
-    /// The node whose state is in doubt, or `ticket ID` for a ticket.
+    /// The node whose state is in doubt. A hold for a ticket has none, so this is empty.
     pub node: String,
     /// The reason for the hold, as a clause in which "it" is the resource, or the node that is not
     /// fenced.
@@ -46,8 +46,6 @@ pub struct Hold {
     /// What the administrator can do, as a full sentence.
     pub remedy: String,
 }
-
-const TICKET: &str = "ticket ";
 
 /// What a [`Hold`] prevents.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -126,31 +124,6 @@ impl Hold {
             ),
             remedy: format!("Start Pacemaker on {node}, or fence that node."),
         }
-    }
-
-    /// [PLAN-19] A hold for the resources that need a ticket whose lease has expired. The remedy
-    /// uses the time of the grant, because booth replaces a missing or much older `expires`.
-    pub fn for_expired_lease(
-        held: Held,
-        resources: Selection,
-        ticket: &str,
-        granted_s: i64,
-    ) -> Self {
-        Self {
-            held,
-            resources,
-            node: format!("{TICKET}{ticket}"),
-            reason: format!("it needs ticket {ticket}, and booth's lease on that has expired"),
-            remedy: format!(
-                "Make sure that booth runs at this site. If no other site can hold the ticket, run \
-                 `crm_ticket -t {ticket} -S expires -v {granted_s}` instead."
-            ),
-        }
-    }
-
-    /// The ticket, if the hold is for an expired lease.
-    pub fn ticket(&self) -> Option<&str> {
-        self.node.strip_prefix(TICKET)
     }
 
     /// Whether the hold applies to this task of a resource.

@@ -1,41 +1,36 @@
 //! [PLAN-19] Tickets that are still granted although booth's lease on them has expired.
 
-use cib_status::{Held, Hold, Selection};
+use cib_status::{Held, Hold, Selection, TicketState, lease_remedy};
 use ha_xml::NodeRef;
-use pcmk_types::boolean::is_true;
+use sansio::mutant;
 
 use crate::reach::Constraints;
-
-/// A grant in booth's manual mode has no lease, and its `expires` is not after the grant. But
-/// booth can round that time up by a second at each of its restarts.
-const DRIFT_S: i64 = 60;
 
 /// Holds the starts and promotions that need such a ticket, because another site may have it.
 pub(crate) fn holds(cib: NodeRef<'_>, constraints: &Constraints<'_>, now_s: i64) -> Vec<Hold> {
     let tickets = cib.child("status").and_then(|status| status.child("tickets"));
     let states = tickets.into_iter().flat_map(NodeRef::elements);
-    let expired = states.filter_map(|state| state.xml_id().zip(expired_grant(state, now_s)));
-    let hold = |(ticket, granted_s): (&str, i64), held: Held| {
-        let ids = constraints.needing_ticket(ticket, held);
-        (!ids.is_empty())
-            .then(|| Hold::for_expired_lease(held, Selection::Only(ids), ticket, granted_s))
-    };
-    expired
-        .flat_map(|grant| [Held::Start, Held::Promotion].map(|held| hold(grant, held)))
-        .flatten()
-        .collect()
-}
-
-/// The time of a ticket's grant, if its lease has expired.
-fn expired_grant(state: NodeRef<'_>, now_s: i64) -> Option<i64> {
-    let time = |name| state.attr(name)?.parse::<i64>().ok();
-    let (granted_s, expires_s) = time("last-granted").zip(time("expires"))?;
-    let is_lease = granted_s.saturating_add(DRIFT_S) < expires_s;
-    (is_true(state.attr("granted")) && is_lease && expires_s < now_s).then_some(granted_s)
+    let expired = states.filter(|it| TicketState(*it).lease_end_s().is_some_and(|end| end < now_s));
+    let mut holds = Vec::new();
+    for ticket in expired.filter_map(NodeRef::xml_id) {
+        for held in [Held::Start, Held::Promotion] {
+            let ids = constraints.needing_ticket(ticket, held);
+            let is_missed = mutant::active("PLAN-19/remove")
+                || held == Held::Promotion && mutant::active("PLAN-19/weaken");
+            holds.extend((!ids.is_empty() && !is_missed).then(|| Hold {
+                held,
+                resources: Selection::Only(ids),
+                node: String::new(),
+                reason: format!("it needs ticket {ticket}, whose lease from booth has expired"),
+                remedy: lease_remedy(ticket),
+            }));
+        }
+    }
+    holds
 }
 
 #[cfg(test)]
-mod tests {
+pub(crate) mod tests {
     use ha_xml::Document;
     use sched_model::{Cluster, UnpackOptions};
 
@@ -51,12 +46,15 @@ mod tests {
              id='free' class='lsb' type='a'/><group id='g'><primitive id='web' class='lsb' type='a'/>\
              </group><clone id='c'><meta_attributes id='m'><nvpair id='p' name='promotable' \
              value='true'/></meta_attributes><primitive id='db' class='ocf' provider='a' type='a'/>\
+             </clone><clone id='d'><meta_attributes id='n'><nvpair id='q' name='promotable' \
+             value='true'/></meta_attributes><primitive id='strict' class='ocf' provider='a' type='a'/>\
              </clone><bundle id='b'><podman image='i'/><network control-port='3122'/><primitive \
              id='inner' class='lsb' type='a'/></bundle></resources><constraints><rsc_ticket id='w' \
              ticket='t' rsc='inner'/>\
              <rsc_ticket id='x' ticket='t'><resource_set id='s'>\
              <resource_ref id='g'/></resource_set></rsc_ticket><rsc_ticket id='y' ticket='t' rsc='db' \
-             rsc-role='Promoted'/><rsc_ticket id='z' ticket='other' rsc='free'/></constraints>\
+             rsc-role='Promoted'/><rsc_ticket id='v' ticket='t' rsc='d' rsc-role='Promoted' \
+             loss-policy='stop'/><rsc_ticket id='z' ticket='other' rsc='free'/></constraints>\
              </configuration><status><tickets><ticket_state id='t' {ticket_state}/></tickets></status>\
              </cib>"
         );
@@ -67,25 +65,27 @@ mod tests {
         let input = input(ticket_state);
         let holds = input.doubts.holds().iter();
         let covered = |hold: &Hold| {
-            let ids =
-                ["free", "web", "db", "inner"].into_iter().filter(|id| hold.resources.contains(id));
+            let ids = ["free", "web", "db", "inner", "strict"]
+                .into_iter()
+                .filter(|id| hold.resources.contains(id));
             Vec::from_iter(ids.map(|id| format!("{} {id}", hold.held.task())))
         };
         holds.flat_map(covered).collect()
     }
 
     #[test]
-    fn an_expired_lease_holds_what_needs_the_ticket() {
-        let expired = held("granted='true' last-granted='100' expires='999'");
+    pub(crate) fn an_expired_lease_holds_what_needs_the_ticket() {
+        let expired = held("granted='true' lease-end='999'");
         assert_eq!(
-            expired,
-            ["start web", "start inner", "promote web", "promote db", "promote inner"]
+            expired.join(", "),
+            "start web, start inner, start strict, promote web, promote db, promote inner, \
+             promote strict"
         );
     }
 
     #[test]
     fn a_graph_is_valid_until_the_lease_has_ended() {
-        let cib = input("granted='true' last-granted='100' expires='1200'").cib;
+        let cib = input("granted='true' lease-end='1200'").cib;
         let cluster = Cluster::unpack_with_options(&cib, options()).unwrap();
         assert_eq!(
             scheduler::Plan::make(cluster, Default::default()).graph().settings.valid_until,
@@ -95,12 +95,7 @@ mod tests {
 
     #[test]
     fn other_tickets_hold_nothing() {
-        for state in [
-            "granted='true' last-granted='100' expires='1000'",
-            "granted='true' last-granted='100' expires='160'",
-            "granted='true' last-granted='100'",
-            "granted='false' last-granted='100' expires='999'",
-        ] {
+        for state in ["granted='true' lease-end='1000'", "granted='true' expires='999'"] {
             assert_eq!(held(state), [""; 0], "{state}");
         }
     }

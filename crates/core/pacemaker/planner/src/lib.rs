@@ -85,6 +85,8 @@ pub const MUTANTS: &[&str] = &[
     "PLAN-9/weaken",
     "PLAN-15/remove",
     "PLAN-15/weaken",
+    "PLAN-19/remove",
+    "PLAN-19/weaken",
     "REM-8/remove",
     "REM-8/weaken",
     "REM-16/remove",
@@ -298,7 +300,7 @@ fn options_of(cib: &Document, unpack_options: UnpackOptions) -> ClusterOptions {
 #[cfg(all(test, debug_assertions))]
 #[test]
 fn every_mutant_is_found() {
-    let rules: [fn(); 14] = [
+    let rules: [fn(); 15] = [
         migrations::tests::an_earlier_arrival_does_not_answer_a_new_departure,
         corrections::tests::a_failed_probe_counts_as_not_running,
         expiry::tests::a_failure_does_not_expire_before_its_recovery,
@@ -306,6 +308,7 @@ fn every_mutant_is_found() {
         guard::tests::a_start_needs_a_vacancy,
         guard::tests::a_lost_node_holds_its_resources_until_it_is_fenced,
         late_arrivals::tests::a_target_is_probed_after_the_end_of_a_migration_that_it_has_stopped,
+        leases::tests::an_expired_lease_holds_what_needs_the_ticket,
         members::tests::a_member_without_a_controller_holds_only_what_it_may_run,
         migrations::tests::a_migrating_resource_is_not_started_elsewhere,
         migrations::tests::a_resource_may_run_on_its_lost_target,

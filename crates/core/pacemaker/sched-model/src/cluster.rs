@@ -32,8 +32,8 @@ pub struct Ticket {
     pub standby: bool,
     /// When the ticket was last granted, in seconds since the epoch.
     pub last_granted: Option<i64>,
-    /// The end of booth's lease, in seconds since the epoch.
-    pub expires: Option<i64>,
+    /// [PLAN-19] The last second of booth's lease, if the ticket is granted and has one.
+    pub lease_end: Option<i64>,
     /// Whether the ticket is not granted, although a resource has the role that needs it.
     pub is_missed: bool,
 }
@@ -292,6 +292,13 @@ impl Cluster {
             feature_set: self.feature_set,
             ..Default::default()
         }
+    }
+
+    /// [PLAN-19] The tickets that are still granted although their leases have ended.
+    pub fn expired_tickets(&self) -> impl Iterator<Item = &str> {
+        let expired =
+            self.tickets.iter().filter(|(_, it)| it.lease_end.is_some_and(|end| end < self.now));
+        expired.map(|(id, _)| &**id)
     }
 
     /// Requests another scheduler run at this time, unless it has passed or an earlier run is

@@ -1,5 +1,6 @@
 //! The commands that change a ticket's state.
 
+use cib_status::LEASE_END;
 use ha_xml::{Document, EditError, NodeId, NodeRef};
 use pcmk_proto::cib::{Call, CallOptions, Operation};
 use pcmk_types::boolean::is_true;
@@ -116,7 +117,7 @@ fn new_state(name: &str) -> Result<Document, EditError> {
     Ok(doc)
 }
 
-/// Sets the requested attributes, and `last-granted` if the ticket becomes granted.
+/// Sets the requested attributes, `last-granted` if the ticket becomes granted, and the lease.
 fn set_attributes(
     doc: &mut Document,
     state: NodeId,
@@ -134,7 +135,24 @@ fn set_attributes(
             doc.set_attr(state, "last-granted", &time.to_string())?;
         }
     }
+    if let Some(time) = lease_end(args, before) {
+        doc.set_attr(state, LEASE_END, &time.to_string())?;
+    }
     Ok(())
+}
+
+/// [PLAN-19] The new value of [`LEASE_END`], if the command changes it. A grant without `expires`
+/// is made by hand, and ends the lease.
+fn lease_end(args: &CrmTicketArgs, before: Option<&Ticket>) -> Option<i64> {
+    let grants = args.set.get("granted").map(|value| is_true(value.as_str()));
+    let Some(expires) = args.set.get("expires") else {
+        let had_lease = before?.attributes.get(LEASE_END).is_some();
+        return (had_lease && grants?).then_some(0);
+    };
+    let is_granted = grants.unwrap_or(before.is_some_and(|ticket| ticket.granted));
+    // booth can round the present time up by a second.
+    let now = crate::times::local_now().epoch_s + 1;
+    expires.parse().ok().filter(|time| is_granted && *time > now)
 }
 
 fn change_status(

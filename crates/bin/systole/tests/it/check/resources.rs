@@ -142,6 +142,7 @@ fn a_standby_site_waits_for_its_ticket() {
         &[
             (&[ticket], ""),
             (&[ticket, granted, "/ticket_state/s/true/false/"], ""),
+            (&[granted, r#"s/granted="true"/& lease-end="5"/"#], "ticket-expired:a"),
             (&[promotable, ticket, role], ""),
             (&[promotable, ticket, role, r#"s/ticket="a"/& loss-policy="stop"/"#], ""),
             (&[promotable, ticket, role, granted], "resource-down:web"),

@@ -20,9 +20,9 @@ pub const CODES: &[&str] = &[
     "no-answer", "no-dc", "no-quorum", "no-rollback", "node-failure", "not-reloaded",
     "operation-timeout", "ordering-loop", "qdevice-timeout", "quorum-votes", "remote-start-fences",
     "remote-start-standby", "resource-down", "sbd-no-reset", "sbd-not-running", "sbd-setting",
-    "sbd-timeout", "shared-plug", "single-link", "unclean-node", "unfenceable-node",
-    "unknown-agent", "unknown-node", "unknown-option", "unknown-parameter", "unlisted-node",
-    "unreadable", "unsupported", "version-differs",
+    "sbd-timeout", "shared-plug", "single-link", "ticket-expired", "unclean-node",
+    "unfenceable-node", "unknown-agent", "unknown-node", "unknown-option", "unknown-parameter",
+    "unlisted-node", "unreadable", "unsupported", "version-differs",
 ];
 
 /// An acknowledgement names a code that is not in [`CODES`].

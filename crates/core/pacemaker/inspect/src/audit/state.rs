@@ -8,7 +8,7 @@ use scheduler::Plan;
 
 use crate::audit::report::{CLUSTER, list};
 use crate::audit::storage::PinnedMounts;
-use crate::audit::tickets::AwaitingTicket;
+use crate::audit::tickets::{AwaitingTicket, expired_lease};
 use crate::audit::{CorosyncFacts, Evidence, Report};
 
 pub(crate) fn check(
@@ -31,6 +31,14 @@ pub(crate) fn check(
         report.warn("maintenance", CLUSTER, message, &remedy);
     } else if plan.quorate && !plan.nodes.is_empty() {
         check_resources(plan, pinned, report);
+    }
+    for ticket in plan.expired_tickets() {
+        report.error(
+            "ticket-expired",
+            ticket,
+            expired_lease(ticket),
+            &cib_status::lease_remedy(ticket),
+        );
     }
     if let Some(stuck) = planner::simulation::deadlocked_resources(plan.graph()) {
         let message =

@@ -94,13 +94,9 @@ impl Diagnosis {
             (!has_dc, "There is no DC, so no action is executed and the status may be outdated."),
         ];
         let general = conditions.into_iter().filter(|it| it.0).map(|it| it.1.to_owned());
-        let leases = self.plan.verdict.holds.iter().filter_map(|hold| {
-            let (ticket, remedy) = (hold.ticket()?, &hold.remedy);
-            Some(format!(
-                "The lease on ticket {ticket} has expired, so another site may be running its \
-                 resources. {remedy}"
-            ))
+        let leases = self.plan.expired_tickets().map(|ticket| {
+            format!("{} {}", crate::audit::expired_lease(ticket), cib_status::lease_remedy(ticket))
         });
-        general.chain(std::collections::BTreeSet::from_iter(leases)).collect()
+        general.chain(leases).collect()
     }
 }

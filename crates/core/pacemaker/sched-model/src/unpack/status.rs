@@ -74,7 +74,7 @@ impl Cluster {
             if let Some(when) = state.attr("last-granted") {
                 ticket.last_granted = Some(integer(when).unwrap_or(0));
             }
-            ticket.expires = state.attr("expires").and_then(integer);
+            ticket.lease_end = cib_status::TicketState(state).lease_end_s();
             let have = if ticket.granted { "have" } else { "do not have" };
             self.reports.info("unpack_ticket_state", || format!("We {have} ticket '{id}'"));
             if ticket.granted && ticket.standby {

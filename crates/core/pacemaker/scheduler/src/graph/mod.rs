@@ -259,7 +259,6 @@ fn settings(cluster: &Cluster) -> GraphSettings {
 
 /// [CTRL-86] The next time at which a date rule changes its result or a lease has ended.
 fn valid_until(cluster: &Cluster) -> Option<i64> {
-    let granted = cluster.tickets.values().filter(|ticket| ticket.granted);
-    let ends = granted.filter_map(|ticket| Some(ticket.expires?.saturating_add(1)));
+    let ends = cluster.tickets.values().filter_map(|it| Some(it.lease_end?.saturating_add(1)));
     ends.filter(|end| *end > cluster.now).chain(cluster.next_rule_change.get()).min()
 }

@@ -30,7 +30,11 @@ pub(super) fn apply_holds(cluster: &mut Cluster, held_actions: &mut HeldActions)
             );
             cluster.reports.log_only_warning("apply_holds", text);
             cluster.actions[idx].flags.remove(ActionFlags::RUNNABLE);
-            cluster.actions[idx].set_reason(Some(&format!("unknown state of {}", hold.node)), true);
+            let doubt = match hold.node.as_str() {
+                "" => "expired ticket".to_owned(),
+                node => format!("unknown state of {node}"),
+            };
+            cluster.actions[idx].set_reason(Some(&doubt), true);
             held_actions.insert(idx, index);
         }
     }

@@ -10,7 +10,7 @@ use sched_model::{NodeIdx, ResourceKind, Role, RscFlags, RscIdx};
 
 use super::Plan;
 use crate::common::resources::{lineage, primitives};
-use crate::constraints::{Location, TicketConstraint};
+use crate::constraints::{Location, LossPolicy, TicketConstraint};
 
 /// Whether a primitive may be started, only probed, or neither on a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -60,7 +60,8 @@ impl Plan {
     /// The configured IDs of the primitives that need a ticket in order to start, or to be promoted.
     pub fn needing_ticket(&self, ticket: &str, is_promotion: bool) -> BTreeSet<String> {
         let applies = |it: &TicketConstraint| {
-            *it.ticket == *ticket && (is_promotion || it.role != Role::Promoted)
+            let bans_all_roles = it.role != Role::Promoted || it.loss_policy == LossPolicy::Stop;
+            *it.ticket == *ticket && (is_promotion || bans_all_roles)
         };
         // [SCHED-83] A bundle's ticket constraints are stored with its inner resource.
         let needs = |rsc: &RscIdx| {

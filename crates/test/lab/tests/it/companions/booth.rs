@@ -60,18 +60,30 @@ pub(super) fn expired_lease(mix: &str) {
     lab.ok(1, "booth grant -w web");
     lab.expect_history(&["start n1"]);
 
-    // The test's short lease would need several renewals to count.
-    lab.ok(1, "crm_ticket --ticket web --set-attr last-granted --attr-value 1700000000");
     lab.ok(1, "crm_attribute --node n1 --name standby --update on");
     expect_holder(&lab, Some(2), &[2]);
     lab.expect_history(&["start n1", "stop n1", "start n2"]);
     lab.ok(1, "crm_resource --resource booth --meta --set-parameter target-role -v Stopped");
     lab.ok(1, "crm_attribute --node n1 --name standby --update off");
-    lab.wait(1, "crm_mon -1 | grep \"booth's lease\"");
+    lab.wait(1, "crm_mon -1 | grep 'lease from booth has expired'");
 
     lab.ok(1, "crm_resource --resource booth --meta --delete-parameter target-role");
     expect_holder(&lab, Some(2), &SITES);
     assert_eq!(lab.history(), ["start n1", "stop n1", "start n2"]);
+    lab.audit();
+}
+
+/// [PLAN-19] booth's manual mode has no lease, although booth writes `expires` for a ticket that it
+/// takes over.
+pub(super) fn manual_mode(mix: &str) {
+    let lab = start_with(mix, "mode = manual\\n");
+    lab.ok(1, "crm_ticket --ticket web --grant --force");
+    lab.ok(1, "crm_resource --restart --resource booth-site");
+    lab.ok(1, "booth grant -w web");
+    let expires = "$(crm_ticket --ticket web --get-attr expires)";
+    lab.wait(1, &format!("test $(date +%s) -gt $(({expires} + 1))"));
+    lab.ok(1, "crm_resource --restart --resource service");
+    lab.expect_history(&["start n1", "stop n1", "start n1"]);
     lab.audit();
 }
 
@@ -93,6 +105,11 @@ fn site_address(site: u32) -> String {
 }
 
 fn start(mix: &str) -> CompanionLab {
+    start_with(mix, "")
+}
+
+/// `options` are further lines for the ticket in booth.conf.
+fn start_with(mix: &str, options: &str) -> CompanionLab {
     let mut spec = spec(ARBITRATOR, mix);
     spec.members = vec![1];
     spec.cib.fencing = false;
@@ -104,7 +121,7 @@ fn start(mix: &str) -> CompanionLab {
         // addresses, unless that list is empty. The setting applies to this node's namespace only.
         lab.ok(node, "echo 1 >/proc/sys/net/ipv6/conf/all/disable_ipv6");
         lab.ok(node, &format!("install -D -m 600 -o hacluster {key} /etc/booth/authkey"));
-        lab.ok(node, &format!("printf '{}' >/etc/booth/booth.conf", configuration()));
+        lab.ok(node, &format!("printf '{}{options}' >/etc/booth/booth.conf", configuration()));
     }
     lab.spawn(ARBITRATOR, "arbitrator", "boothd daemon -S -D");
 

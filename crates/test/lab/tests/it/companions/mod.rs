@@ -51,6 +51,7 @@ stack!(systole_on_n2: "n2=ours");
 crate::support::tests! {
     booth_moves_a_ticket_between_the_stacks: booth::manual_moves("n2=ours");
     an_expired_booth_lease_starts_nothing: booth::expired_lease("ours");
+    a_manual_booth_ticket_has_no_lease: booth::manual_mode("ours");
     the_exporter_matches_upstream_over_knet: exporter::matches_upstream("knet");
     the_exporter_matches_upstream_over_udpu: exporter::matches_upstream("udpu");
 }

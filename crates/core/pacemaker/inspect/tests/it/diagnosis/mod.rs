@@ -211,7 +211,7 @@ fn an_expired_lease_is_one_warning() {
     let cib = "<cib have-quorum='1'><configuration><crm_config/><nodes/><resources><primitive \
         id='web' class='lsb' type='web'/></resources><constraints><rsc_ticket id='x' rsc='web' \
         ticket='t'/></constraints></configuration><status><tickets><ticket_state id='t' \
-        granted='true' last-granted='-900' expires='-300'/></tickets></status></cib>";
+        granted='true' last-granted='-900' lease-end='-300'/></tickets></status></cib>";
     let warnings = diagnose(&Document::parse(cib.as_bytes()).unwrap()).warnings();
     let leases = warnings.iter().filter(|it| it.starts_with("The lease on ticket t has expired"));
     assert_eq!(leases.count(), 1, "{warnings:?}");

@@ -134,6 +134,9 @@ pub(super) enum Action {
     /// Changes an attribute that no rule uses, which aborts the transition.
     SetAttribute,
     GrantTicket(bool),
+    /// Grants the ticket with a lease that is not renewed. No campaign draws this.
+    #[cfg(test)]
+    LeaseTicketS(u64),
     Fence(Target),
     AddNode(Node),
     RemoveNode(Node),

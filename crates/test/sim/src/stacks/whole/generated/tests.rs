@@ -5,6 +5,7 @@ mod bundles;
 mod constraints;
 mod failures;
 mod maintenance;
+mod tickets;
 
 use crate::TraceRetention;
 use pcmk_types::ocf::{NOT_RUNNING, UNKNOWN_ERROR};
@@ -414,6 +415,7 @@ const RARE_SITUATIONS: &[(u64, &str)] = &[
     (782_557_088_207, "[SCHED-72] on-fail=standby and a monitor of the Stopped role"),
     (782_557_089_220, "[SCHED-73] the first run of a monitor fails"),
     (50_767_078_999, "[SCHED-39] a blocked dependent and an anti-colocation"),
+    (367_923, "`why` explains an instance on a remote node whose connection cannot start"),
     (50_767_080_134, "[CTRL-79] a single node cannot fence itself for a lost ticket"),
     (50_767_080_677, "[SCHED-48] remove-after-stop and a move to a remote node"),
     (208_533, "[MIGRATE-6] an instance migrates while another one stops"),

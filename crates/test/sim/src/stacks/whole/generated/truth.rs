@@ -38,6 +38,8 @@ pub(super) struct Truth {
     pub has_granted_ticket: bool,
     /// The ticket has been revoked, or lost with the status when Pacemaker was down on all nodes.
     pub has_lost_ticket: bool,
+    /// When the lease on the ticket ends, if it has one.
+    pub lease_ends_at: Option<u64>,
     /// Pacemaker has been down on all nodes since a resource first ran.
     pub has_lost_status: bool,
     /// See [`Trait::KeepsGuest`](super::case::Trait::KeepsGuest).

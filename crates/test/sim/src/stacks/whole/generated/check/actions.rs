@@ -5,7 +5,7 @@ use sansio::observe::Node;
 
 use super::{Checker, Violation, causes, containers};
 use crate::stacks::whole::generated::config::{
-    Fencing, Member, NodeConfig, NodeKind, Order, Role, Verb,
+    Fencing, MILLI, Member, NodeConfig, NodeKind, Order, Role, Verb,
 };
 use crate::stacks::whole::generated::replica::Replica;
 use crate::stacks::whole::generated::service::{Call, Instance};
@@ -22,8 +22,12 @@ pub(in crate::stacks::whole::generated) fn before_action(
         return containers::before_action(truth, replica, call);
     }
     let checks: &[(Checker, Check)] = match call.verb {
-        Verb::Start => &[(Checker::InstanceCount, count), (Checker::Unfencing, unfencing)],
-        Verb::Promote => &[(Checker::PromotionCount, count)],
+        Verb::Start => &[
+            (Checker::InstanceCount, count),
+            (Checker::Unfencing, unfencing),
+            (Checker::Ticket, lease),
+        ],
+        Verb::Promote => &[(Checker::PromotionCount, count), (Checker::Ticket, lease)],
         Verb::Stop | Verb::Demote => &[(Checker::NeedlessStop, causes::needless_stop)],
         _ => return Vec::new(),
     };
@@ -54,6 +58,12 @@ fn count(truth: &Truth, member: Member<'_>, call: &Call) -> Option<String> {
         let nodes: Vec<String> = others.iter().map(|id| id.node.to_string()).collect();
         format!("the service may be {role:?} on [{}]", nodes.join(", "))
     })
+}
+
+/// The DC reads the end of a lease in whole seconds, and aborts within another one.
+fn lease(truth: &Truth, member: Member<'_>, _: &Call) -> Option<String> {
+    let has_expired = truth.lease_ends_at.is_some_and(|end| truth.now > end + 2000 * MILLI);
+    (has_expired && member.ticket().is_some()).then(|| "the ticket's lease has expired".into())
 }
 
 fn unfencing(truth: &Truth, member: Member<'_>, call: &Call) -> Option<String> {

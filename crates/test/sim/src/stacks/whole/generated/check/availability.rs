@@ -18,7 +18,9 @@ pub(super) fn check(partition: &Partition<'_>, member: Member<'_>) -> Option<Vio
     // "Not configured" forbids the resource on every node.
     let is_fatal =
         |it: Member<'_>| truth.failures_of(it.id()).any(|it| it.code == ocf::NOT_CONFIGURED);
-    if siblings().any(is_fatal) || member.ticket().is_some() && !partition.status.has_ticket() {
+    let has_ticket =
+        partition.status.has_ticket() && truth.lease_ends_at.is_none_or(|end| truth.now < end);
+    if siblings().any(is_fatal) || member.ticket().is_some() && !has_ticket {
         return None;
     }
     // A remote node needs a cluster node that is not shutting down for its connection.

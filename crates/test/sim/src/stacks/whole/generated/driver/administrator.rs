@@ -10,7 +10,7 @@ use sansio::observe::Node;
 use super::Driver;
 use crate::stacks::whole::generated::check::Status;
 use crate::stacks::whole::generated::client;
-use crate::stacks::whole::generated::config::{Member, Role, Verb};
+use crate::stacks::whole::generated::config::{MILLI, Member, Role, Verb};
 use crate::stacks::whole::generated::incidents::Fact;
 use crate::stacks::whole::generated::replica::{Replica, primitive_of};
 use crate::stacks::whole::generated::truth::{Failure, Truth};
@@ -214,9 +214,16 @@ impl Driver {
         Some(())
     }
 
-    pub(super) fn grant_ticket(&mut self, is_granted: bool) -> Option<()> {
+    pub(super) fn grant_ticket(&mut self, is_granted: bool, lease_s: Option<u64>) -> Option<()> {
+        let now_s = self.world.clock(self.console()?).wall.0 / 1_000_000_000;
+        let lease = match (lease_s, self.truth.lease_ends_at) {
+            (Some(seconds), _) => format!(" lease-end='{}'", now_s + seconds.cast_signed()),
+            (None, Some(_)) => " lease-end='0'".to_owned(),
+            (None, None) => String::new(),
+        };
+        self.truth.lease_ends_at = lease_s.map(|seconds| self.truth.now + seconds * 1000 * MILLI);
         let data = format!(
-            "<status><tickets><ticket_state id='{TICKET}' granted='{is_granted}'/></tickets></status>"
+            "<status><tickets><ticket_state id='{TICKET}' granted='{is_granted}'{lease}/></tickets></status>"
         );
         let call =
             Call { section: Some("status"), data: Some(&*data), ..Call::new(Operation::Modify) };

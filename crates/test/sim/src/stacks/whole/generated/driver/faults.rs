@@ -77,7 +77,9 @@ impl Driver {
             Action::Cleanup => self.clean_up()?,
             Action::ReplaceCib => self.replace_cib()?,
             Action::SetAttribute => self.abort_transition(self.console()?),
-            Action::GrantTicket(is_granted) => self.grant_ticket(*is_granted)?,
+            Action::GrantTicket(is_granted) => self.grant_ticket(*is_granted, None)?,
+            #[cfg(test)]
+            Action::LeaseTicketS(seconds) => self.grant_ticket(true, Some(*seconds))?,
             Action::Fence(target) => self.fence(self.node(target)?)?,
             Action::AddNode(node) => self.add_node(*node)?,
             Action::RemoveNode(node) => self.unlist_node(*node, None)?,

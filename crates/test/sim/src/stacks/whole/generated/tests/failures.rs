@@ -1,7 +1,7 @@
 //! Cases with failures that stay in the history.
 
 use super::*;
-use crate::stacks::whole::generated::check::Status;
+use crate::stacks::whole::generated::check::{Status, at_rest};
 
 #[test]
 fn the_guarantees_hold_after_failures() {
@@ -41,4 +41,14 @@ fn a_failure_during_an_election_counts_once() {
     assert!(driver.run(&case).is_ok(), "{:#?}", driver.story);
     let status = Status::on(&driver.world, Node(3)).expect("a CIB");
     assert_eq!(status.monitor_fail_count(Node(3), "a"), 1, "{:#?}", driver.story);
+}
+
+#[test]
+fn a_fail_count_without_a_failure_is_caught() {
+    let case = case(&[crash()]);
+    let mut driver = Driver::new(&case, &case.config, TraceRetention::Hash);
+    assert!(driver.run(&case).is_ok());
+    driver.truth.unsuccessful_monitors.clear();
+    let found = at_rest(&driver.truth, &driver.world, 0);
+    assert!(found.iter().any(|it| it.text.contains("fail count 1 after 0")), "{found:?}");
 }
