@@ -190,7 +190,8 @@ impl Plan {
         exclusions.unmigratable.extend(all.filter(|rsc| self.abandons_migration(*rsc)));
         let all = primitives(self).into_iter();
         exclusions.restarted.extend(all.filter(|rsc| self.spares_restarted_instance(*rsc)));
-        let mut blocked = [self.diagnostics.unpaired.clone(), self.without_partner_role()].concat();
+        let mut blocked =
+            [self.diagnostics.unpaired.instances.clone(), self.without_partner_role()].concat();
         // A blocked instance also blocks the promotion of its peers.
         let affects_others = self.options.placement != PlacementStrategy::Default
             || self.resources.iter().any(|it| it.is(RscFlags::PROMOTABLE))
@@ -210,6 +211,11 @@ impl Plan {
         self.ban_blocked(moving.collect(), exclusions);
         if exclusions.blocked.len() == count {
             self.ban_blocked(blocked, exclusions);
+        }
+        // [SCHED-142] This plan has stopped these instances, which the next one only demotes.
+        for (rsc, node, first) in &self.diagnostics.unpaired.promotions {
+            let id = Arc::clone(&self[first_primitive(self, *rsc)].def.id);
+            exclusions.unpromotable.entry((id, *node)).or_insert(*first);
         }
         // A new assignment can give a promotion its prerequisite.
         if exclusions.blocked.len() == count {

@@ -9,7 +9,7 @@ use sched_model::{
 };
 
 use super::flags::{action_flags, task_of_instance};
-use super::{ChangedEnds, Orderer};
+use super::{ChangedEnds, Orderer, Unpaired};
 use crate::assignment::primitive::force_stop;
 use crate::common::resources::{compatible_instance, has_instances, instances_of};
 
@@ -160,7 +160,8 @@ impl Orderer<'_> {
                 let mandatory =
                     OrderingFlags::UNRUNNABLE_FIRST_BLOCKS | OrderingFlags::FIRST_IMPLIES_THEN;
                 if !current && relation.intersects(mandatory) {
-                    changed.then |= self.stop_unpaired(then_instance, first_rsc, then_rsc);
+                    changed.then |=
+                        self.stop_unpaired(then_instance, &then_task, first_rsc, then_rsc);
                 } else if relation.contains(OrderingFlags::ASYMMETRIC)
                     && matches!(first_task, Task::Start | Task::Promote)
                     && matches!(then_task, Task::Start | Task::Promote)
@@ -227,15 +228,22 @@ impl Orderer<'_> {
     fn stop_unpaired(
         &mut self,
         then_instance: RscIdx,
+        then_task: &Task,
         first_rsc: RscIdx,
         then_rsc: RscIdx,
     ) -> bool {
         let assigned = self.cluster.location(then_instance, LocationKind::Assigned);
-        if !force_stop(self.cluster, then_instance) {
+        // [SCHED-142] Only the promoted role needs the partner. The next plan withholds that role.
+        let is_for_role = *then_task == Task::Promote
+            && self.cluster[then_rsc].kind() == ResourceKind::Clone
+            && self.cluster.verdict.is_planned;
+        let may_run = is_for_role && self.cluster.state(then_instance, false) != Role::Promoted;
+        if may_run || !force_stop(self.cluster, then_instance) {
             return false;
         }
-        self.unpaired
-            .extend(assigned.map(|node| (then_instance, node, (first_rsc, Role::Started))));
+        let Unpaired { instances, promotions } = &mut self.unpaired;
+        let list = if is_for_role { promotions } else { instances };
+        list.extend(assigned.map(|node| (then_instance, node, (first_rsc, Role::Started))));
         self.cluster.set_cause(|cluster| {
             let (first, then) = (&cluster[first_rsc].id, &cluster[then_rsc].id);
             let text =

@@ -81,8 +81,16 @@ impl ChangedEnds {
 /// The actions and instances that the ordering phase has blocked for a reason of its own.
 pub(crate) struct OrderingOutcome {
     pub(crate) held_actions: HeldActions,
-    /// The instances that an interleaved ordering has taken off their nodes.
-    pub(crate) unpaired: Vec<BlockedAssignment>,
+    pub(crate) unpaired: Unpaired,
+}
+
+/// The instances that an interleaved ordering has taken off their nodes.
+#[derive(Debug, Default)]
+pub(crate) struct Unpaired {
+    /// Those that need a partner in order to run.
+    pub(crate) instances: Vec<BlockedAssignment>,
+    /// Those that were to be promoted, and need a partner only for that.
+    pub(crate) promotions: Vec<BlockedAssignment>,
 }
 
 /// Turns the orderings into edges between actions, and decides which actions are required and
@@ -110,7 +118,7 @@ pub(crate) fn apply_orderings(
         orderings,
         tracked_inputs: BTreeMap::new(),
         last_blocking: None,
-        unpaired: Vec::new(),
+        unpaired: Unpaired::default(),
     };
     orderer.track_changes(true);
     for action in orderer.cluster.actions.latest_first() {
@@ -157,7 +165,7 @@ struct Orderer<'a> {
     orderings: &'a Orderings,
     tracked_inputs: BTreeMap<ActionIdx, TrackedInputs>,
     last_blocking: Option<BlockingSearch>,
-    unpaired: Vec<BlockedAssignment>,
+    unpaired: Unpaired,
 }
 
 impl Orderer<'_> {

@@ -92,7 +92,7 @@ fn an_ordered_instance_evaluates_only_the_instances_that_have_changed() {
         orderings: &plan.constraints.orderings,
         tracked_inputs: BTreeMap::new(),
         last_blocking: None,
-        unpaired: Vec::new(),
+        unpaired: super::Unpaired::default(),
     };
     let mut evaluated_after_change_of = |changed: ActionIdx| {
         orderer.cluster.actions[changed].flags.toggle(ActionFlags::OPTIONAL);

@@ -17,7 +17,8 @@ use crate::causes::from_hold;
 use crate::changes::{NodeChange, ResourceChange, node_changes, resource_changes};
 use crate::common::nodes::fencing_hold;
 use crate::constraints::{ColocationIdx, Constraints};
-use crate::exclusions::{Bans, BlockedAssignment};
+use crate::exclusions::Bans;
+use crate::ordering::Unpaired;
 use crate::ordering::holds::HeldActions;
 use crate::score_log::ScoreLogEntry;
 
@@ -40,8 +41,7 @@ pub struct Plan {
 #[derive(Debug, Default)]
 pub(crate) struct Diagnostics {
     pub(crate) held_actions: HeldActions,
-    /// The instances that an interleaved ordering has taken off their nodes.
-    pub(crate) unpaired: Vec<BlockedAssignment>,
+    pub(crate) unpaired: Unpaired,
     /// The actions that were left out of the graph because one of their inputs is not in it.
     pub(crate) dropped: Vec<ActionIdx>,
     /// The promotions that were not considered, because an ordering blocks them (SCHED-39).

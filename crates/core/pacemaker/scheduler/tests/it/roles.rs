@@ -413,6 +413,25 @@ fn a_promoted_instance_that_an_order_restarts_is_promoted_again() {
     assert_sequence(&restarting.status(crate::planned::PLANNED), &keys);
 }
 
+/// [SCHED-142]
+#[test]
+fn an_instance_that_needs_a_partner_only_for_its_promotion_runs_without_one() {
+    let small = || {
+        cluster(1)
+            .resource(&clone("bases", &[], &primitive("base", &[], "")))
+            .resource(&database(("interleave", "true")))
+            .constraint(&(order("start", "bases", "promote", "dbs") + &ban("bases", "one")))
+            .attribute(0, "master-db", "10")
+    };
+    assert!(!does(&small(), "db"), "upstream starts nothing");
+    let stopped = small().status(PLANNED);
+    assert!(does(&stopped, "start_0 one") && !does(&stopped, "promote"), "{:?}", stopped.actions());
+    let promoted = small().history(0, monitored("promote", 10_000, 8)).ran(0, "base", "start", 0);
+    let promoted = promoted.status(PLANNED);
+    assert_sequence(&promoted, &["db_demote_0", "base_stop_0"]);
+    assert!(!does(&promoted, "db_stop"), "{:?}", promoted.actions());
+}
+
 /// [SCHED-95]
 #[test]
 fn a_sticky_dependent_of_the_unpromoted_role_does_not_attract_the_promotion() {

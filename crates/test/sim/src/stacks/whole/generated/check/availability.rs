@@ -8,7 +8,7 @@ use pcmk_types::options::cluster::{PLACEMENT_STRATEGY, SHUTDOWN_LOCK, SYMMETRIC_
 use sansio::observe::Node;
 
 use super::{Checker, Partition, Violation, placement};
-use crate::stacks::whole::generated::config::{Member, Role, Verb};
+use crate::stacks::whole::generated::config::{Member, Order, Role, Verb};
 use crate::stacks::whole::generated::replica::Replica;
 use crate::stacks::whole::remotes::is_remote;
 
@@ -128,9 +128,14 @@ fn has_prerequisites(
             nodes.len() >= least && (!is_per_node || nodes.contains(&node))
         })
     });
-    // An instance of an interleaved clone runs only beside an instance of each earlier clone.
+    // An instance of an interleaved clone runs only beside an instance of each earlier clone, unless
+    // only its promotion is ordered.
+    let needs_partner = |order: &&Order| {
+        member.is_in(&order.then.1)
+            && (order.then.0 != Verb::Promote || member.resource.is_bundle())
+    };
     let is_paired = !member.is_clone_with("interleave")
-        || config.orders().iter().filter(|it| member.is_in(&it.then.1)).all(|order| {
+        || config.orders().iter().filter(needs_partner).all(|order| {
             let mut firsts = config.members_of(&order.first.1);
             firsts.all(|it| !it.resource.is_clone || serving(it, Role::Started).contains(&node))
         });

@@ -15,6 +15,7 @@ fn the_guarantees_hold_for_constraints_with_roles() {
         (10_214, "[SCHED-90] a blocked promoted instance loses its interleaved partner"),
         (11_316, "[SCHED-90] an instance has one node left, on which it cannot be promoted"),
         (15_340, "a monitor's first result crosses a join, and the monitor is then cancelled"),
+        (19_361, "[SCHED-142] a switchover takes away the partner of a promoted instance"),
         (594_789_096_932, "[MIGRATE-5] a promotion is ordered after an instance that migrates"),
     ] {
         let case = draw::constraints_case(seed, draw::node_count(seed));
