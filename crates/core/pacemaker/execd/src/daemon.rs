@@ -104,7 +104,7 @@ enum ChildOwner {
 /// The core of `pacemaker-execd`.
 pub struct Executor {
     pub(crate) config: Config,
-    started_wall_s: i64,
+    started_at: Mono,
     /// [RMD-2] Whether all cluster nodes have been disconnected since the last one registered.
     has_dropped_recurring: bool,
     clients: Clients,
@@ -150,7 +150,7 @@ impl Executor {
         let codec = Codec { buffer: config.buffer.max(messaging::ipc::BUFFER_MIN) };
         let uid = config.cluster_user.map(|user| user.uid);
         let mut executor = Self {
-            started_wall_s: seconds(now),
+            started_at: now.mono,
             has_dropped_recurring: false,
             clients: Clients::new(codec, uid, config.seed),
             config,

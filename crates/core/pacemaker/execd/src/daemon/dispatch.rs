@@ -12,7 +12,7 @@ use sansio::edge::{Conn, Level};
 use sansio::{Now, mutant};
 
 use super::op::Op;
-use super::{Executor, MAX_OPS_PER_RESOURCE, MAX_RESOURCES, Resource, errno, seconds};
+use super::{Executor, MAX_OPS_PER_RESOURCE, MAX_RESOURCES, Resource, errno};
 use crate::request::{Request, RequestKind};
 
 /// The result of handling a request.
@@ -127,7 +127,7 @@ impl Executor {
         let mut xml = reply(rc, request.call);
         xml.set("lrmd_op", "register").set("lrmd_clientid", &id);
         xml.set("lrmd_protocol_version", PROTOCOL);
-        xml.set_number("uptime", seconds(now).saturating_sub(self.started_wall_s));
+        xml.set_number("uptime", now.mono.since(self.started_at).as_secs().cast_signed());
         xml.set_opt("node_start_state", self.config.start_state.as_deref());
         let is_privileged = self.clients.get(conn).is_some_and(|client| client.privileged);
         if is_privileged && request.attr(WANTS_CLAIMS).is_some() {

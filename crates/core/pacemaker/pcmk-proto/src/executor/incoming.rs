@@ -1,6 +1,7 @@
 //! Replies and notifications of the executor.
 
 use ha_xml::NodeRef;
+use pcmk_types::number::integer;
 use pcmk_types::{ExecStatus, Task};
 
 use super::DataElement;
@@ -80,7 +81,7 @@ impl ActionResult {
         if data.attr("lrmd_op") != Some("lrmd_rsc_exec") {
             return None;
         }
-        let seconds = |name: &str| i64::from(data.number(name).max(0));
+        let seconds = |name: &str| data.attr(name).and_then(integer).unwrap_or(0).max(0);
         Some(Self {
             rsc: data.owned_attr("lrmd_rsc_id")?,
             action: data.attr("lrmd_rsc_action")?.into(),

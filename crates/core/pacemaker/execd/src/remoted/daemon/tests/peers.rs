@@ -23,6 +23,7 @@ fn the_daemon_is_ready_only_when_its_port_is_open() {
 fn the_register_reply_has_the_version_the_uptime_and_the_start_state() {
     let mut bench = Bench::listening();
     bench.pass(90);
+    bench.now.wall.0 -= 3600 * 1_000_000_000;
     let done = bench.join(OLD, "1.1");
     for (name, value) in [
         ("lrmd_rc", "0"),

@@ -52,3 +52,14 @@ fn a_fail_count_without_a_failure_is_caught() {
     let found = at_rest(&driver.truth, &driver.world, 0);
     assert!(found.iter().any(|it| it.text.contains("fail count 1 after 0")), "{found:?}");
 }
+
+#[test]
+fn failures_are_recovered_after_the_year_2038() {
+    let case = case(&[crash(), Action::PowerOff(N1), Action::Repair, Action::Cleanup, crash()]);
+    let mut driver = Driver::new(&case, &case.config, TraceRetention::Hash);
+    for node in (1..=3).map(Node) {
+        let to_overflow_ns = (1 << 31) * 1_000_000_000 - driver.world.clock(node).wall.0;
+        driver.world.jump_wall_clock(node, to_overflow_ns - 10_000_000_000);
+    }
+    assert_eq!(driver.run(&case).err().map(|it| it.text), None, "{:#?}", driver.story);
+}
