@@ -23,7 +23,7 @@ use crate::dc::feature_set::FeatureSetRaise;
 use crate::dc::fencing::FencingState;
 use crate::dc::join::JoinRound;
 use crate::dc::remote_watch::Absences;
-use crate::dc::scheduling::{self, CrashReport};
+use crate::dc::scheduling::{self, ClockWatch, CrashReport};
 use crate::dc::throttle::Throttle;
 use crate::dc::transition::{Abort, Transition};
 use crate::election::DcElection;
@@ -81,6 +81,7 @@ pub struct Controller {
     transition: Transition,
     fencing: FencingState,
     throttle: Throttle,
+    clock: ClockWatch,
     crash_report: CrashReport,
     planner: Planner,
     snapshots: ServiceSnapshots,
@@ -130,6 +131,7 @@ impl Controller {
             snapshots: ServiceSnapshots::default(),
             transition: Transition::new(config.uuid),
             throttle: Throttle::new(config.action_limit),
+            clock: ClockWatch::default(),
             crash_report: CrashReport::default(),
             planner: Planner::default(),
             absences: Absences::default(),

@@ -7,7 +7,7 @@ use sansio::edge::{Level, Output};
 
 use super::{Controller, Startup};
 use crate::dc::cib_diff::CibDiff;
-use crate::dc::{feature_set, fencing, scheduling, throttle};
+use crate::dc::{feature_set, fencing, scheduling};
 use crate::election::DcElection;
 use crate::executors::ExecutorEvent;
 use crate::fsm::{Finalizing, Scheduling, Signal, State, Stopping};
@@ -356,7 +356,7 @@ impl Controller {
     pub(super) fn on_throttle_timer(&mut self) {
         let Self { rt, fsm, options, .. } = self;
         self.throttle.start_interval(rt, options);
-        if scheduling::has_clock_stepped(rt, &self.transition, throttle::INTERVAL) {
+        if self.clock.has_stepped(rt.now()) && fsm.is_dc() {
             scheduling::recheck(rt, fsm, &mut self.cib);
         }
         if self.throttle.update_mode(rt, options) {
@@ -374,6 +374,7 @@ impl Controller {
             return;
         }
         self.startup = Startup::Complete;
+        self.clock = scheduling::ClockWatch::new(self.rt.now());
         if self.executors.local().is_some_and(|local| local.is_empty_or_new()) {
             self.fencing.note_empty_node(&self.rt);
         }

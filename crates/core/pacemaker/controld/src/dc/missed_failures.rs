@@ -19,6 +19,9 @@ pub(crate) struct MissedFailures {
     is_due: bool,
     /// The failures whose `last-failure` is being queried.
     candidates: BTreeMap<Attribute, Failure>,
+    /// The `last-failure` values that this controller has sent. The attribute manager returns one
+    /// only after it has passed through the cluster.
+    sent: BTreeMap<Attribute, i64>,
 }
 
 #[derive(Debug)]
@@ -30,6 +33,11 @@ struct Failure {
 impl MissedFailures {
     pub(crate) fn on_join_complete(&mut self) {
         self.is_due = true;
+    }
+
+    /// Records an update of `last-failure`.
+    pub(crate) fn on_counted(&mut self, attribute: Attribute, time_s: i64) {
+        self.sent.insert(attribute, time_s);
     }
 
     /// Queries `last-failure` for each failure in the first input after a join. The CIB's copy of
@@ -47,6 +55,7 @@ impl MissedFailures {
                 known.time_s = known.time_s.max(time_s);
             }
         }
+        self.sent.retain(|attribute, _| self.candidates.contains_key(attribute));
         self.candidates.keys().for_each(|attribute| attrd.query(rt, attribute.clone()));
     }
 
@@ -59,7 +68,8 @@ impl MissedFailures {
         value: Option<&str>,
     ) {
         let Some(Failure { is_remote, time_s }) = self.candidates.remove(attribute) else { return };
-        if value.and_then(|text| text.parse().ok()) >= Some(time_s) {
+        let stored = value.and_then(|text| text.parse().ok());
+        if stored.max(self.sent.get(attribute).copied()) >= Some(time_s) {
             return;
         }
         let Attribute { node, name } = attribute;
@@ -70,6 +80,7 @@ impl MissedFailures {
         // The node's clock may be ahead, and the next DC must not count the failure again.
         let time_s = rt.epoch_s().max(time_s);
         attrd.set_on(rt, node, is_remote, name, Some(&time_s.to_string()));
+        self.on_counted(attribute.clone(), time_s);
     }
 }
 

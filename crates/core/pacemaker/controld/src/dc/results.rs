@@ -17,7 +17,7 @@ use transition::{Action, ActionKind};
 
 use super::transition::{Abort, Transition, ignores_failure, target};
 use crate::fsm::{Fsm, Signal, State};
-use crate::links::attrd::AttrdLink;
+use crate::links::attrd::{AttrdLink, Attribute};
 use crate::links::cib::{CibLink, CibRequest};
 use crate::message::data;
 use crate::nodes::{Expected, JoinPhase, Nodes};
@@ -366,11 +366,9 @@ impl Results<'_> {
             set("fail-count", value);
         }
         set("last-failure", &time.to_string());
-        self.transition.fail_count_wait.on_requested(
-            self.rt.now().mono,
-            node_id,
-            format!("last-failure-{suffix}"),
-        );
+        let name = format!("last-failure-{suffix}");
+        self.transition.fail_count_wait.on_requested(self.rt.now().mono, node_id, name.clone());
+        self.transition.missed_failures.on_counted(Attribute { node: node.to_owned(), name }, time);
     }
 
     /// Whether one failure of this action sets the fail count to infinity.

@@ -8,7 +8,7 @@ use ha_xml::{Document, Form, NodeRef};
 use messaging::cluster::ConfiguredNode;
 use planner::Planner;
 use sansio::edge::{Level, Output, PersistId};
-use sansio::{Mono, mutant};
+use sansio::{Mono, Now, mutant};
 
 use super::fencing::{FencingCause, FencingState};
 use super::sched_input::{self, Corrections, DcView};
@@ -34,6 +34,9 @@ pub const SCHEDULER_INPUT_DIR: &str = "/var/lib/pacemaker/pengine";
 const TIMEOUT: Duration = Duration::from_secs(120);
 /// The delay if the scheduler asks for a recheck at a time that has passed.
 const RECHECK_MIN: Duration = Duration::from_millis(500);
+
+/// A smaller difference can come from a leap second or from slewing.
+const MIN_CLOCK_STEP: Duration = Duration::from_secs(5);
 
 /// Whether the CIB has been requested for saving after a scheduler crash. That is done only once,
 /// because the scheduler may crash on every attempt.
@@ -287,12 +290,24 @@ pub(crate) fn arm_recheck(
     }
 }
 
-/// Whether a forward step of the wall clock has made the recheck overdue. The recheck timer is
-/// monotonic, but rules and failure timeouts follow the wall clock. The caller checks this every
-/// `period`.
-pub(crate) fn has_clock_stepped(rt: &Runtime, transition: &Transition, period: Duration) -> bool {
-    let is_overdue = transition.recheck_by().is_some_and(|time| time <= rt.epoch_s());
-    is_overdue && rt.deadline(Timer::Recheck).is_some_and(|at| at > rt.now().mono + period)
+/// [CTRL-49] Detects steps of the wall clock. The recheck timer is monotonic, but rules and failure
+/// timeouts follow the wall clock.
+#[derive(Debug, Default)]
+pub(crate) struct ClockWatch {
+    /// The wall time minus the monotonic time at the previous check, in nanoseconds.
+    offset_ns: i64,
+}
+
+impl ClockWatch {
+    pub(crate) fn new(now: Now) -> Self {
+        Self { offset_ns: now.wall.0.saturating_sub_unsigned(now.mono.0) }
+    }
+
+    /// Whether the clock has stepped in either direction since the previous check.
+    pub(crate) fn has_stepped(&mut self, now: Now) -> bool {
+        let before = std::mem::replace(self, Self::new(now));
+        Duration::from_nanos(before.offset_ns.abs_diff(self.offset_ns)) >= MIN_CLOCK_STEP
+    }
 }
 
 pub(crate) fn recheck(rt: &mut Runtime, fsm: &mut Fsm, cib: &mut CibLink) {

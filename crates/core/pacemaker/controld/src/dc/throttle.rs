@@ -15,7 +15,7 @@ use crate::options::Options;
 use crate::runtime::{Runtime, Timer};
 
 /// How often the load is measured.
-pub(crate) const INTERVAL: Duration = Duration::from_secs(30);
+const INTERVAL: Duration = Duration::from_secs(30);
 
 /// The load of a node. The values are those of `crm-limit-mode`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]

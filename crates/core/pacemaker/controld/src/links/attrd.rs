@@ -81,7 +81,7 @@ impl AttrdLink {
         self.request(rt, Request::Update(update));
     }
 
-    /// Asks for an attribute's value after all earlier updates.
+    /// Asks for an attribute's value. The answer may not include the latest updates.
     pub(crate) fn query(&mut self, rt: &mut Runtime, attribute: Attribute) {
         let request = Request::Query { name: &attribute.name, node: Some(&attribute.node) };
         let text = request.to_xml(Sender::Controller);

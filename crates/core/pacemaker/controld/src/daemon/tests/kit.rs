@@ -345,16 +345,16 @@ impl Kit {
     /// Advances the clock.
     pub(super) fn advance(&mut self, seconds: u64) {
         let end = self.now.mono + Duration::from_secs(seconds);
+        let offset = self.now.wall.0 - self.now.mono.0.cast_signed();
+        let at = |mono| Now { mono, wall: Wall(offset + mono.0.cast_signed()), utc_offset_s: 0 };
         for _ in 0..100_000 {
             let Some(due) = self.core.poll_timeout().filter(|due| *due <= end) else { break };
-            let passed = due.0.saturating_sub(self.now.mono.0);
-            self.now.mono = self.now.mono.max(due);
-            self.now.wall.0 += i64::try_from(passed).expect("short");
+            self.now = at(self.now.mono.max(due));
             self.core.handle_timeout(self.now);
             self.run();
         }
         assert!(self.core.poll_timeout().is_none_or(|due| due > end), "it arms the past");
-        self.now.mono = end;
+        self.now = at(end);
         self.core.rt.set_now(self.now);
     }
 

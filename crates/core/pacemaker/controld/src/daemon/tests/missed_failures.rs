@@ -28,6 +28,8 @@ fn a_failure_without_a_dc_is_counted_once() {
     for last_failure in [UNSET, EARLIER] {
         let mut kit = new_dc(FAILED, 5, last_failure);
         kit.plan(&plan(50, ""));
+        // The attribute manager's answer still lacks the update.
+        kit.win_election();
         let count = ["fail-count-web#monitor_1000", "value++", "\"n2\""];
         assert_eq!(kit.count("attrd", &count), 1, "{:?}", kit.sent);
         assert_eq!(kit.count("attrd", &["last-failure-web#monitor_1000", "1700000100"]), 1);

@@ -361,13 +361,15 @@ fn failures_expire_although_polling_is_off() {
 }
 
 #[test]
-fn a_clock_step_past_the_recheck_time_runs_the_scheduler() {
-    let mut kit = recheck_in_ten_minutes(Duration::from_secs(900));
-    kit.advance(60);
-    assert_eq!(kit.count("pengine", &[]), 0);
-    kit.now.wall.0 += 3600 * 1_000_000_000;
-    kit.advance(60);
-    assert_eq!(kit.count("pengine", &[]), 1);
+fn a_clock_step_in_either_direction_runs_the_scheduler() {
+    for (step_s, runs) in [(3600, 1), (-3600, 1), (1, 0)] {
+        let mut kit = recheck_in_ten_minutes(Duration::from_secs(900));
+        kit.advance(60);
+        assert_eq!(kit.count("pengine", &[]), 0);
+        kit.now.wall.0 += step_s * 1_000_000_000;
+        kit.advance(60);
+        assert_eq!(kit.count("pengine", &[]), runs, "{step_s}");
+    }
 }
 
 #[test]
