@@ -171,6 +171,9 @@ fn only_a_grant_that_expires_in_the_future_has_a_lease() {
         ("--grant -S expires -v 1700000000", Some("9000000001")),
         ("--standby", Some("9000000001")),
         ("--grant", Some("0")),
+        ("--grant -S expires -v 9000000000", Some("9000000000")),
+        ("--revoke -S expires -v 9000000000", Some("0")),
+        ("-D lease-end", None),
     ] {
         let args = words(&format!("-t tb --force {options}"));
         let ours = both.places()[0].run("crm_ticket", &args, "");

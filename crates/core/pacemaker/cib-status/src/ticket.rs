@@ -12,12 +12,11 @@ pub const LEASE_END: &str = "lease-end";
 pub struct TicketState<'a>(pub NodeRef<'a>);
 
 impl TicketState<'_> {
-    /// The last second of the lease, if the ticket is granted and that grant has one. Upstream's
-    /// `crm_ticket` grants and renews without updating [`LEASE_END`].
+    /// The last second of the lease, if the ticket is granted and has one. Upstream's `crm_ticket`
+    /// renews a lease without updating [`LEASE_END`].
     pub fn lease_end_s(self) -> Option<i64> {
         let time = |name| self.0.attr(name)?.parse::<i64>().ok();
-        let is_current = |end: &i64| *end > time("last-granted").unwrap_or(0);
-        let end = time(LEASE_END).filter(is_current).filter(|_| is_true(self.0.attr("granted")))?;
+        let end = time(LEASE_END).filter(|end| *end != 0 && is_true(self.0.attr("granted")))?;
         Some(time("expires").map_or(end, |expires| expires.max(end)))
     }
 }
@@ -25,8 +24,8 @@ impl TicketState<'_> {
 /// What the administrator can do if the lease on a ticket has expired.
 pub fn lease_remedy(ticket: &str) -> String {
     format!(
-        "Make sure that booth runs at this site. If no other site can hold the ticket, run \
-         `crm_ticket -t {ticket} --grant --force` instead."
+        "Make sure that booth runs at this site and that the nodes' clocks agree. If no other site \
+         can hold the ticket, run `crm_ticket -t {ticket} -D {LEASE_END}` instead."
     )
 }
 
@@ -37,13 +36,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_current_grant_has_a_lease() {
+    fn only_a_granted_ticket_has_a_lease() {
         for (attributes, end) in [
             ("granted='true' last-granted='100' expires='120' lease-end='120'", Some(120)),
             ("granted='true' last-granted='100' expires='150' lease-end='120'", Some(150)),
             ("granted='true' last-granted='100' expires='500'", None),
             ("granted='true' last-granted='100' expires='120' lease-end='0'", None),
-            ("granted='true' last-granted='130' expires='500' lease-end='120'", None),
+            ("granted='true' last-granted='999' expires='120' lease-end='120'", Some(120)),
             ("granted='false' last-granted='100' expires='120' lease-end='120'", None),
         ] {
             let state = Document::parse(format!("<s {attributes}/>").as_bytes()).unwrap();

@@ -141,18 +141,18 @@ fn set_attributes(
     Ok(())
 }
 
-/// [PLAN-19] The new value of [`LEASE_END`], if the command changes it. A grant without `expires`
-/// is made by hand, and ends the lease.
+/// [PLAN-19] The new value of [`LEASE_END`], if the command changes it. A revocation or a grant by
+/// hand ends the lease. booth's repetition of an expired grant does not.
 fn lease_end(args: &CrmTicketArgs, before: Option<&Ticket>) -> Option<i64> {
     let grants = args.set.get("granted").map(|value| is_true(value.as_str()));
-    let Some(expires) = args.set.get("expires") else {
-        let had_lease = before?.attributes.get(LEASE_END).is_some();
-        return (had_lease && grants?).then_some(0);
-    };
-    let is_granted = grants.unwrap_or(before.is_some_and(|ticket| ticket.granted));
+    let was_granted = before.is_some_and(|ticket| ticket.granted);
+    let expires = args.set.get("expires");
     // booth can round the present time up by a second.
     let now = crate::times::local_now().epoch_s + 1;
-    expires.parse().ok().filter(|time| is_granted && *time > now)
+    let future = expires.and_then(|text| text.parse().ok()).filter(|time| *time > now);
+    let ends_lease = grants.is_some_and(|grants| !grants || !was_granted || expires.is_none());
+    let had_lease = before.is_some_and(|ticket| ticket.attributes.get(LEASE_END).is_some());
+    future.filter(|_| grants.unwrap_or(was_granted)).or((ends_lease && had_lease).then_some(0))
 }
 
 fn change_status(

@@ -81,6 +81,9 @@ impl Ticket {
                 "last-granted" | "expires" => {
                     format!("{name}='{}'", format_ctime(number_or_zero(value)))
                 }
+                cib_status::LEASE_END if value != "0" => {
+                    format!("{name}='{}'", format_ctime(number_or_zero(value)))
+                }
                 _ => format!("{name}={value}"),
             };
             let attributes: Vec<String> = self.attributes.iter().map(format_attribute).collect();
