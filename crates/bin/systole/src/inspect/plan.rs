@@ -72,7 +72,7 @@ fn live(args: &Args) -> Result<Present, InspectError> {
     let assumptions = replies.unanswered.iter().map(|(node, reason)| {
         format!("The CIB is right about {node}, which did not answer: {reason}.")
     });
-    let assumptions = assumptions.collect();
+    let assumptions = assumptions.chain(forecast::other_dc_assumption(&cib)).collect();
     let nodes = replies.answers.into_iter().map(|(node, (facts, _))| (node, facts)).collect();
     Ok(Present { evidence: Evidence { is_live: true, ..evidence(nodes, None) }, cib, assumptions })
 }

@@ -63,7 +63,12 @@ pub(crate) fn failures(cluster: &Cluster, rsc: RscIdx, node: NodeIdx) -> Cause {
 
 pub(crate) fn shutdown_lock(cluster: &Cluster, rsc: RscIdx, lock: NodeIdx) -> Cause {
     let (id, name) = (&cluster[rsc].def.id, &cluster[lock].name);
-    let text = format!("it is locked to {name} until it can start there again (shutdown-lock)");
+    let limit = match cluster.options.shutdown_lock_limit {
+        0 => "",
+        _ => " or shutdown-lock-limit has passed",
+    };
+    let text =
+        format!("it is locked to {name} until it can start there again{limit} (shutdown-lock)");
     let remedy = format!("To release the lock, run `crm_resource --refresh -r {id} -N {name}`.");
     Cause::new("shutdown-lock", text)
         .with_resource_origin(cluster, rsc)

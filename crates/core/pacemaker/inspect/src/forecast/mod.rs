@@ -74,6 +74,19 @@ pub fn has_dc(cib: &Document) -> bool {
     cib_status::nodes(cib.root()).any(|node| Some(node.id()) == dc && node.has_controller())
 }
 
+/// The assumption about a DC that runs upstream's Pacemaker or another release.
+pub fn other_dc_assumption(cib: &Document) -> Option<String> {
+    let mut properties = section(cib, "crm_config")?.descendants();
+    let version = properties.find(|it| it.attr("name") == Some("dc-version"))?.attr("value")?;
+    let own = planner::dc_version(sched_model::feature_set_of(cib).ok()?);
+    (version != own).then(|| {
+        format!(
+            "The DC decides as this release does. It runs version {version}, which may place \
+             resources differently and lack the holds."
+        )
+    })
+}
+
 impl Request<'_> {
     /// Predicts the effect on a cluster that has the CIB `present`.
     ///
@@ -303,4 +316,20 @@ fn section<'a>(cib: &'a Document, name: &str) -> Option<NodeRef<'a>> {
 
 fn list(names: impl IntoIterator<Item = impl AsRef<str>>) -> String {
     Vec::from_iter(names.into_iter().map(|name| name.as_ref().to_owned())).join(", ")
+}
+
+#[cfg(test)]
+#[test]
+fn only_another_dc_is_an_assumption() {
+    let own = planner::dc_version(pcmk_types::FeatureSet::DEFAULT);
+    for (version, is_assumed) in [(&*own, false), ("2.1.5-a3f44794f94", true)] {
+        let cib = format!(
+            "<cib crm_feature_set='{}'><configuration><crm_config><cluster_property_set id='o'>\
+             <nvpair id='v' name='dc-version' value='{version}'/></cluster_property_set>\
+             </crm_config></configuration></cib>",
+            pcmk_types::FeatureSet::DEFAULT
+        );
+        let cib = Document::parse(cib.as_bytes()).unwrap();
+        assert_eq!(other_dc_assumption(&cib).is_some(), is_assumed, "{version}");
+    }
 }
