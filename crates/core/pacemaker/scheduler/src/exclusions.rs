@@ -77,7 +77,7 @@ pub(crate) fn promotion_ban(
     Some(missing_prerequisite(cluster, "its promotion", *first))
 }
 
-fn missing_prerequisite(cluster: &Cluster, subject: &str, first: RscIdx) -> Cause {
+pub(crate) fn missing_prerequisite(cluster: &Cluster, subject: &str, first: RscIdx) -> Cause {
     let id = &cluster[first].id;
     let lack = match cluster[first].meta("clone-min").and_then(|it| it.parse::<u32>().ok()) {
         Some(count @ 2..) => format!("has fewer than clone-min={count} instances in"),

@@ -212,11 +212,7 @@ impl Plan {
         if exclusions.blocked.len() == count {
             self.ban_blocked(blocked, exclusions);
         }
-        // [SCHED-142] This plan has stopped these instances, which the next one only demotes.
-        for (rsc, node, first) in &self.diagnostics.unpaired.promotions {
-            let id = Arc::clone(&self[first_primitive(self, *rsc)].def.id);
-            exclusions.unpromotable.entry((id, *node)).or_insert(*first);
-        }
+        self.withhold_unpaired_promotions(&mut exclusions.unpromotable);
         // A new assignment can give a promotion its prerequisite.
         if exclusions.blocked.len() == count {
             self.withhold_blocked_promotions(&mut exclusions.unpromotable);

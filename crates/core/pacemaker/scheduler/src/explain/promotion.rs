@@ -7,10 +7,11 @@ use sched_model::role::NoQuorumPolicy;
 use sched_model::{NodeIdx, Role, RscFlags, RscIdx};
 
 use crate::assignment::found_promotions::{PRESUMED_SCORE, is_score_presumed};
+use crate::assignment::interleave::missing_partner;
 use crate::causes;
 use crate::common::resources::{is_blocked, is_stuck_promoted, lineage, promotion_attr};
 use crate::constraints::Colocation;
-use crate::exclusions::promotion_ban;
+use crate::exclusions::{missing_prerequisite, promotion_ban};
 use crate::plan::Plan;
 
 const CHECK_SCORES: &str =
@@ -111,7 +112,10 @@ impl Plan {
         let score = self[self.instance_of(rsc)].sort_index;
         if score >= 0 {
             let wins = self.promotion_scores(self.uber_parent(rsc), true).any(|it| it < score);
-            let causes = [self.withheld_switchover(rsc), self.yielded_promotion(rsc)];
+            let (orderings, clone) = (&self.constraints.orderings, self.uber_parent(rsc));
+            let unpaired = missing_partner(self, orderings, clone, &Task::Promote, node)
+                .map(|(first, _)| missing_prerequisite(self, "its promotion", first));
+            let causes = [unpaired, self.withheld_switchover(rsc), self.yielded_promotion(rsc)];
             found.extend(causes.into_iter().flatten().filter(|_| wins));
             return found;
         }
@@ -119,6 +123,8 @@ impl Plan {
         found.extend(terms.filter(|(amount, _)| *amount < 0).map(|(_, cause)| cause));
         let mut holds = self.verdict.holds.iter();
         let hold = holds.find(|hold| hold.covers(&Task::Promote, &self[rsc].id));
+        // A hold prevents a promotion, but demotes nothing.
+        let hold = hold.filter(|_| self[rsc].role != Role::Promoted);
         found.extend(hold.map(|hold| causes::from_hold(self, hold)));
         if found.is_empty() {
             found.extend(self.last_failure_cause(rsc, node).cloned());

@@ -10,7 +10,7 @@ use pcmk_types::boolean::is_true;
 use pcmk_types::score::INFINITY;
 use sched_model::{ActionFlags, NodeIdx, Role, RscFlags, RscIdx};
 
-use crate::assignment::interleave::missing_partner;
+use crate::assignment::interleave::{instances_beside, missing_partner};
 use crate::common::graph_filter::belongs_in_graph;
 use crate::common::resources::primitives;
 use crate::exclusions::{Bans, Prerequisite, first_primitive};
@@ -44,6 +44,18 @@ impl Plan {
             let is_per_node = is_true(self[self.uber_parent(rsc)].meta("interleave"));
             let nodes = if is_per_node { std::slice::from_ref(&node) } else { &self.node_order };
             nodes.iter().for_each(|node| ban(rsc, *node, first));
+        }
+    }
+
+    /// [SCHED-142] If this plan has stopped an instance whose promotion lacks a partner, bans that
+    /// clone's promotion on every node without one. The next plan then leaves the instance running.
+    pub(super) fn withhold_unpaired_promotions(&self, bans: &mut Bans) {
+        for (rsc, node, first) in &self.diagnostics.unpaired.promotions {
+            let id = &self[first_primitive(self, *rsc)].def.id;
+            let lacks_partner = |it: &&NodeIdx| instances_beside(self, first.0, **it).is_empty();
+            for node in self.node_order.iter().filter(lacks_partner).chain([node]) {
+                bans.entry((Arc::clone(id), *node)).or_insert(*first);
+            }
         }
     }
 

@@ -19,7 +19,8 @@ pub(crate) struct TestCluster {
     other: String,
 }
 
-const NAMES: [&str; 4] = ["one", "two", "three", "four"];
+const NAMES: [&str; 10] =
+    ["one", "two", "three", "four", "five", "six", "seven", "eight", "nine", "ten"];
 const ONLINE: &str = r#"in_ccm="true" crmd="online" join="member" expected="member""#;
 pub(crate) const LOST: &str = r#"in_ccm="false" crmd="offline" join="down" expected="member""#;
 

@@ -432,6 +432,24 @@ fn an_instance_that_needs_a_partner_only_for_its_promotion_runs_without_one() {
     assert!(!does(&promoted, "db_stop"), "{:?}", promoted.actions());
 }
 
+/// [SCHED-142] There are more instances without a partner than the scheduler revises plans.
+#[test]
+fn many_instances_run_without_a_partner_and_the_order_explains_it() {
+    let small = |bases| {
+        let small = cluster(10)
+            .resource(&clone("bases", &[("clone-max", bases)], &primitive("base", &[], "")))
+            .resource(&database(("interleave", "true")))
+            .constraint(&(order("start", "bases", "promote", "dbs") + &ban("bases", "one")))
+            .status(PLANNED);
+        (0..10).fold(small, |it, n| it.attribute(n, "master-db", if n == 0 { "99" } else { "5" }))
+    };
+    let actions = small("0").actions();
+    assert_eq!(actions.iter().filter(|it| it.contains("_start_0 ")).count(), 10, "{actions:?}");
+    let running = (0..10).fold(small("1"), |it, node| it.ran(node, "db", "start", 0));
+    let answer = crate::summaries::text(&running, "db:0").join(" ");
+    assert!(answer.contains("its promotion is ordered after bases"), "{answer}");
+}
+
 /// [SCHED-95]
 #[test]
 fn a_sticky_dependent_of_the_unpromoted_role_does_not_attract_the_promotion() {
