@@ -49,7 +49,7 @@ pub use migration::{MigrationEvidence, MigrationReport, Replay, ReplayError};
 pub use primitives::{AgentDescription, AgentLookup, AgentSpec, agent_name, agents_in};
 pub use report::{FailureImpact, Finding, Report, Severity};
 pub use spelling::similar_name;
-pub(crate) use tickets::{AwaitingTicket, expired_lease};
+pub(crate) use tickets::AwaitingTicket;
 
 /// Everything that is known about a cluster.
 pub struct Evidence {

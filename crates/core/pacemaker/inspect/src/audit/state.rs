@@ -8,8 +8,9 @@ use scheduler::Plan;
 
 use crate::audit::report::{CLUSTER, list};
 use crate::audit::storage::PinnedMounts;
-use crate::audit::tickets::{AwaitingTicket, expired_lease};
+use crate::audit::tickets::AwaitingTicket;
 use crate::audit::{CorosyncFacts, Evidence, Report};
+use crate::diagnosis::expired_lease;
 
 pub(crate) fn check(
     evidence: &Evidence,

@@ -1,5 +1,4 @@
-//! Recognizes the resources of a standby site, which are meant to wait for a ticket, and describes
-//! an expired ticket.
+//! Recognizes the resources of a standby site, which are meant to wait for a ticket.
 
 use std::collections::BTreeSet;
 
@@ -48,11 +47,4 @@ impl AwaitingTicket {
         }
         found
     }
-}
-
-/// [PLAN-19] Describes a ticket that is still granted although its lease has ended.
-pub(crate) fn expired_lease(ticket: &str) -> String {
-    format!(
-        "The lease on ticket {ticket} has expired, so another site may be running its resources."
-    )
 }

@@ -95,8 +95,15 @@ impl Diagnosis {
         ];
         let general = conditions.into_iter().filter(|it| it.0).map(|it| it.1.to_owned());
         let leases = self.plan.expired_tickets().map(|ticket| {
-            format!("{} {}", crate::audit::expired_lease(ticket), cib_status::lease_remedy(ticket))
+            format!("{} {}", expired_lease(ticket), cib_status::lease_remedy(ticket))
         });
         general.chain(leases).collect()
     }
+}
+
+/// [PLAN-19] Describes a ticket that is still granted although its lease has ended.
+pub(crate) fn expired_lease(ticket: &str) -> String {
+    format!(
+        "The lease on ticket {ticket} has expired, so another site may be running its resources."
+    )
 }

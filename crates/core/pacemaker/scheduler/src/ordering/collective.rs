@@ -160,8 +160,7 @@ impl Orderer<'_> {
                 let mandatory =
                     OrderingFlags::UNRUNNABLE_FIRST_BLOCKS | OrderingFlags::FIRST_IMPLIES_THEN;
                 if !current && relation.intersects(mandatory) {
-                    changed.then |=
-                        self.stop_unpaired(then_instance, &then_task, first_rsc, then_rsc);
+                    changed.then |= self.stop_unpaired(then_instance, then, first_rsc, then_rsc);
                 } else if relation.contains(OrderingFlags::ASYMMETRIC)
                     && matches!(first_task, Task::Start | Task::Promote)
                     && matches!(then_task, Task::Start | Task::Promote)
@@ -228,13 +227,13 @@ impl Orderer<'_> {
     fn stop_unpaired(
         &mut self,
         then_instance: RscIdx,
-        then_task: &Task,
+        then: ActionIdx,
         first_rsc: RscIdx,
         then_rsc: RscIdx,
     ) -> bool {
         let assigned = self.cluster.location(then_instance, LocationKind::Assigned);
         // [SCHED-142] Only the promoted role needs the partner. The next plan withholds that role.
-        let is_for_role = *then_task == Task::Promote
+        let is_for_role = self.cluster.actions[then].task == Task::Promote
             && self.cluster[then_rsc].kind() == ResourceKind::Clone
             && self.cluster.verdict.is_planned;
         let may_run = is_for_role && self.cluster.state(then_instance, false) != Role::Promoted;
