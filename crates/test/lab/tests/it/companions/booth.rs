@@ -77,8 +77,11 @@ pub(super) fn expired_lease(mix: &str) {
 /// takes over.
 pub(super) fn manual_mode(mix: &str) {
     let lab = start_with(mix, "mode = manual\\n");
-    lab.ok(1, "crm_ticket --ticket web --grant --force");
-    lab.ok(1, "crm_resource --restart --resource booth-site");
+    // A running boothd would overwrite the grant with its own state.
+    lab.ok(1, "crm_resource --resource booth --meta --set-parameter target-role -v Stopped");
+    lab.ok(1, "crm_resource --wait && crm_ticket --ticket web --grant --force");
+    lab.ok(1, "crm_resource --resource booth --meta --delete-parameter target-role");
+    lab.ok(1, "crm_resource --wait");
     lab.ok(1, "booth grant -w web");
     let expires = "$(crm_ticket --ticket web --get-attr expires)";
     lab.wait(1, &format!("test $(date +%s) -gt $(({expires} + 1))"));
