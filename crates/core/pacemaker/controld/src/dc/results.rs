@@ -36,6 +36,8 @@ struct ActionResult<'a> {
     status: ExecStatus,
     rc: i32,
     call: i32,
+    /// The time of the result, by its node's clock.
+    changed_s: Option<i64>,
     /// The node has repeated its history at a join.
     is_replayed: bool,
 }
@@ -51,6 +53,7 @@ impl<'a> ActionResult<'a> {
             status: ExecStatus::from_history(number("op-status").unwrap_or(0)),
             rc,
             call: number("call-id").unwrap_or(-1),
+            changed_s: Entry(entry).changed_s(),
             is_replayed: entry.attr("crm-debug-origin") == Some("build_active_RAs"),
         }
     }
@@ -368,6 +371,8 @@ impl Results<'_> {
         set("last-failure", &time.to_string());
         let name = format!("last-failure-{suffix}");
         self.transition.fail_count_wait.on_requested(self.rt.now().mono, node_id, name.clone());
+        // [CTRL-91] The node's clock may be ahead.
+        let time = time.max(result.changed_s.unwrap_or(0));
         self.transition.missed_failures.on_counted(Attribute { node: node.to_owned(), name }, time);
     }
 

@@ -4,7 +4,7 @@ mod absent;
 
 use std::collections::BTreeSet;
 
-use cib_status::{Held, Hold, Selection, Verdict, cluster_nodes};
+use cib_status::{Hold, Verdict, cluster_nodes};
 use ha_xml::{Document, NodeId, NodeRef};
 use pcmk_types::FeatureSet;
 use sansio::Now;
@@ -104,13 +104,10 @@ pub(crate) fn set_option(input: &mut Document, name: &str, value: &str) {
 pub(crate) fn hold_fencing_of_members(input: &mut Document) {
     let mut verdict = Verdict::read(input.root());
     let members = cluster_nodes(input.root()).filter(|node| node.is_member());
-    verdict.holds.extend(members.map(|node| Hold {
-        held: Held::Fencing,
-        resources: Selection::Only(BTreeSet::new()),
-        node: node.name().to_owned(),
-        reason: "a fencing has failed, and its partition has no quorum".to_owned(),
-        remedy: "Restore quorum.".to_owned(),
-    }));
+    let reason = "a fencing has failed, and its partition has no quorum";
+    verdict
+        .holds
+        .extend(members.map(|node| Hold::for_fencing(node.name(), reason, "Restore quorum.")));
     verdict.write(input);
 }
 

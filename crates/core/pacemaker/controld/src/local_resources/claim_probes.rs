@@ -119,6 +119,25 @@ impl LocalResources {
         }
     }
 
+    /// [CLAIM-19] Marks the actions that were waiting behind one that has just failed.
+    pub(crate) fn note_failure(&mut self, op: &Op) {
+        let is_change = op.interval_ms == 0 && !op.is_probe() && !op.action.is_migration();
+        if !is_change || !op.has_failed() || !op.is_recorded() || op.is_deleted {
+            return;
+        }
+        let all = self.active.values_mut().chain(self.link.unconfirmed_mut());
+        all.filter(|it| it.op.rsc == op.rsc).for_each(|it| it.follows_failure = true);
+    }
+
+    /// [CLAIM-19] Cancels a probe whose result would replace a failure that the DC did not know of
+    /// when it requested the probe.
+    pub(crate) fn discard_outdated_probe(&self, probe: &mut Op) {
+        let active = self.active.get(&(probe.rsc.clone(), probe.call_id));
+        if probe.is_probe() && probe.has_failed() && active.is_some_and(|it| it.follows_failure) {
+            probe.set_result(probe.exit, ExecStatus::Cancelled, None);
+        }
+    }
+
     /// [CLAIM-3] Turns "not running" into a failure if an action was left unfinished, so that any
     /// DC stops the resource before it starts it elsewhere.
     pub(crate) fn distrust_probe(&self, probe: &mut Op) {

@@ -305,6 +305,8 @@ pub(crate) struct ActiveOp {
     pub(crate) second_probe: Option<(Agent, Parameters)>,
     /// The failed result of the first probe, which is reported in place of this second one's.
     pub(crate) first_failure: Option<Box<Op>>,
+    /// An earlier action of the resource has failed since this one was requested.
+    pub(crate) follows_failure: bool,
 }
 
 /// A result that waits for its agent's metadata before it is recorded.

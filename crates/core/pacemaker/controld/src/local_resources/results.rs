@@ -47,6 +47,8 @@ impl LocalResources {
         self.conclude_probe(&mut op);
         self.distrust_probe(&mut op);
         self.translate_status(&mut op);
+        self.discard_outdated_probe(&mut op);
+        self.note_failure(&op);
         let agent = self.registered_agent(&op.rsc).cloned().or(agent);
         if !op.is_cancelled() && self.awaits_metadata(&op, agent.as_ref()) {
             return self.deferred_results.push(DeferredResult { op, agent, active });

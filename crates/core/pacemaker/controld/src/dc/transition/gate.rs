@@ -221,7 +221,9 @@ impl<'a> Gate<'a> {
                 hold.covers(task, &resource.id) && !self.reconnects.is_prerequisite(action)
             }
             None => {
-                hold.held == Held::Fencing && *task == Task::Stonith && hold.node == target(action)
+                hold.held == Held::Fencing
+                    && *task == Task::Stonith
+                    && hold.node() == Some(&target(action))
             }
         })
     }

@@ -280,3 +280,23 @@ fn a_post_stop_withdraws_what_a_previous_host_has_reported_of_a_peer() {
         "{outputs:?}"
     );
 }
+
+/// [CLAIM-19]
+#[test]
+fn a_queued_probe_does_not_replace_the_failure_of_an_inherited_action() {
+    for found in [0, 1, 7] {
+        let mut bench = Bench::new().running();
+        bench.execute("promote", "port='80' root='/a' key='secret'");
+        bench.restart_controller();
+        bench.execute("monitor", "probe port='80' root='/a' key='secret'");
+        bench.complete_metadata(AGENT);
+        assert_eq!(bench.exit_agent(1), "web promote");
+        bench.complete_metadata(AGENT);
+        bench.outputs();
+        assert_eq!(bench.exit_agent(found), "web monitor");
+        let outputs = bench.outputs();
+        assert!(outputs.iter().any(|line| line.starts_with("tell")), "{outputs:?}");
+        let history = bench.resources.history(bench.now).to_string();
+        assert!(!history.contains("operation=\"monitor\""), "{history}");
+    }
+}
