@@ -300,7 +300,7 @@ impl ConfigChecker<'_> {
             DigestComparison::Unknown | DigestComparison::Mismatch => {
                 if interval_ms > 0 {
                     self.reschedule(rsc, task, interval_ms, node);
-                } else if self.cluster.histories[id].restart_digest().is_some() {
+                } else if self.is_reloadable(id) {
                     let reason = "Device parameters changed (reload)";
                     self.cluster.trigger_unfencing(Some(rsc), Some(node), reason, None);
                     self.schedule_reload(rsc, node);
@@ -310,6 +310,14 @@ impl ConfigChecker<'_> {
             }
         }
         true
+    }
+
+    /// [SCHED-37] Whether a reload can apply changed parameters. After an ignored failure of a
+    /// demotion it cannot, because that demotion may have begun the recovery of a failed reload.
+    fn is_reloadable(&self, id: EntryId) -> bool {
+        let entry = &self.cluster.histories[id];
+        let is_failed_demotion = entry.task == Some(Task::Demote) && entry.rc != Some(0);
+        entry.restart_digest().is_some() && !is_failed_demotion
     }
 
     /// Whether the input is sanitized and the digests differ only in private parameters. Such an

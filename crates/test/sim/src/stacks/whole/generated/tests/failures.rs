@@ -11,7 +11,9 @@ fn the_guarantees_hold_after_failures() {
         (3007, "[LRM-21] two degraded monitors are cancelled for maintenance"),
         (3141, "[LRM-21] two monitors of an unmanaged instance fail"),
         (4450, "[LRM-10] a service fails while its earlier failure is being cleared"),
+        (7404, "[SCHED-37] a reload fails, and the failure of the demotion is ignored"),
         (12263, "[CTRL-89] a maintenance ends while its cancellations are pending"),
+        (21282, "[CTRL-91] a join follows the failure on a node whose clock is ahead"),
     ] {
         let case = draw::failures_case(seed, draw::node_count(seed));
         assert_eq!(verdict(&case, &case.config), None, "{situation}");
@@ -62,4 +64,23 @@ fn failures_are_recovered_after_the_year_2038() {
         driver.world.jump_wall_clock(node, to_overflow_ns - 10_000_000_000);
     }
     assert_eq!(driver.run(&case).err().map(|it| it.text), None, "{:#?}", driver.story);
+}
+
+/// [CLAIM-19]
+#[test]
+fn a_promotion_that_fails_after_a_controller_crash_is_recovered() {
+    let db = || Which::Id("db".into());
+    let mut case = case(&[
+        Action::FailNext(db(), Verb::Promote, Some(UNKNOWN_ERROR)),
+        Action::Edit(Edit::NodeAttribute(Target::Holder(db()), "standby", Some("on"))),
+    ]);
+    case.config.resources[2].members[0].duration_ms = 8000;
+    let kill = Action::Kill(Target::Acting, "pacemaker-controld");
+    case.steps.push(Step(Trigger::DuringVerb(Verb::Promote), kill));
+    let mut driver = Driver::new(&case, &case.config, TraceRetention::Hash);
+    assert!(driver.run(&case).is_ok(), "{:#?}", driver.story);
+    let is_failure = |it: &&String| it.contains("promote of db") && it.ends_with("returns 1");
+    let later = driver.story.iter().skip_while(|it| !is_failure(it)).skip(1);
+    let mut changes = later.filter(|it| it.contains("mote of db"));
+    assert!(changes.next().is_some_and(|it| it.contains("demote of db")), "{:#?}", driver.story);
 }
