@@ -78,7 +78,7 @@ const needsAttention = (rows) => rows.some((row) => row.needs_attention);
 
 /** @type {(rows: ResourceRow[]) => string} */
 function styleOf(rows) {
-  const isFine = rows.every((row) => row.managed && !["Stopped", "Unknown"].includes(row.role));
+  const isFine = rows.every((row) => row.managed && !["Stopped", "Starting", "Unknown"].includes(row.role));
   return needsAttention(rows) ? "bad" : isFine ? "good" : "warn";
 }
 

@@ -179,6 +179,9 @@ fn only_a_grant_that_expires_in_the_future_has_a_lease() {
         let ours = both.places()[0].run("crm_ticket", &args, "");
         let rest = ours.files["cib.xml"].split_once("lease-end=\"");
         assert_eq!(rest.and_then(|it| it.1.split('"').next()), lease, "{options}");
+        let listed = both.places()[0].run("crm_ticket", &words("-t tb -L"), "").out;
+        let date = listed.split_once("lease-end='").and_then(|it| it.1.split('\'').next());
+        assert_eq!(date.is_some_and(|it| it.ends_with(" 2255")), lease > Some("0"), "{listed}");
     }
 }
 

@@ -94,3 +94,39 @@ fn why_without_a_name_is_brief_however_much_is_wrong() {
     assert_eq!(json["overview"]["topics"][0]["root_causes"][0]["kind"], "fencing");
     assert_eq!(json["answers"][0]["brief"]["headline"], json["answers"][0]["answer"]);
 }
+
+#[test]
+fn a_shutdown_lock_names_its_limit_if_it_has_one() {
+    let scratch = Scratch::new("why-lock");
+    for (limit, end) in [("0", "again (shutdown-lock)"), ("1h", "shutdown-lock-limit has passed")] {
+        let edit = format!(
+            r#"s|<nvpair id="fencing"|<nvpair id="l" name="shutdown-lock" value="true"/><nvpair id="ll" name="shutdown-lock-limit" value="{limit}"/>&|; /uname="n1" in_ccm/s/in_ccm.*/in_ccm="false" crmd="offline" join="down" expected="down">/; s/operation="start"/operation="stop"/; s/<lrm_resource id="db"/& shutdown-lock="9000000000"/"#
+        );
+        let (_, text) = run(&scratch, &edit, "systole why db -x cib.xml");
+        assert!(text.contains("it is locked to n1") && text.contains(end), "{text}");
+    }
+}
+
+/// [PLAN-19]
+#[test]
+fn an_expired_lease_holds_a_start_but_demotes_nothing() {
+    let scratch = Scratch::new("why-lease");
+    let expired = concat!(
+        r#"s|<status>|&<tickets><ticket_state id="a" granted="true" lease-end="5"/></tickets>|; "#,
+        r#"s|</constraints>|<rsc_ticket id="t" rsc="db" ticket="a"/>&|"#,
+    );
+    let ask = |edit: &str, command| run(&scratch, &format!("{expired}; {edit}"), command).1;
+
+    let text = ask("/<lrm_rsc_op/d", "systole why db -x cib.xml");
+    assert!(text.contains("it needs ticket a, whose lease from booth has expired"), "{text}");
+
+    let text = ask(
+        r#"/id="web"/d; /db-then-web/d; /id="pdu"/,/primitive>/d; /id="fencing"/s/true/false/"#,
+        "systole why -x cib.xml",
+    );
+    assert!(text.contains("Apart from the warning, nothing is wrong"), "{text}");
+
+    let demoted = r#"s/operation="start"/operation="promote"/; s/"t" rsc="db"/"t" rsc="dbs"/"#;
+    let text = ask(&format!("{PROMOTABLE}; {demoted}"), "systole why db:0 -x cib.xml");
+    assert!(text.contains("demoted") && !text.contains("it needs ticket a"), "{text}");
+}

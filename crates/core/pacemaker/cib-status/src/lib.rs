@@ -22,4 +22,4 @@ pub use node::{
 pub use record::{Record, Times};
 pub use recovery::{FAILING_CALL, KNOWN_FAILURE, RECOVERED, Recovery, failure_mark};
 pub use ticket::{LEASE_END, TicketState, lease_remedy};
-pub use verdict::{Held, Hold, Selection, Verdict};
+pub use verdict::{Held, Hold, Selection, Subject, Verdict};

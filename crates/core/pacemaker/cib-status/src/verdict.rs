@@ -31,20 +31,29 @@ pub struct Verdict {
     pub failed_fencings: BTreeSet<String>,
 }
 
-/// An instruction to keep some actions out of the graph while a node's state is unknown.
+/// An instruction to keep some actions out of the graph while a node or ticket is in doubt.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Hold {
     /// The kind of action.
     pub held: Held,
     /// The resources whose starts or promotions are held.
     pub resources: Selection,
-    /// The node whose state is in doubt. A hold for a ticket has none, so this is empty.
-    pub node: String,
+    /// What is in doubt.
+    pub subject: Subject,
     /// The reason for the hold, as a clause in which "it" is the resource, or the node that is not
     /// fenced.
     pub reason: String,
     /// What the administrator can do, as a full sentence.
     pub remedy: String,
+}
+
+/// What a [`Hold`] waits for.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Subject {
+    /// The node whose state is unknown.
+    Node(String),
+    /// [PLAN-19] The ticket whose lease has expired.
+    Ticket(String),
 }
 
 /// What a [`Hold`] prevents.
@@ -95,7 +104,7 @@ impl Hold {
         [Held::Start, Held::Promotion].map(|held| Self {
             held,
             resources: resources.clone(),
-            node: node.to_owned(),
+            subject: Subject::Node(node.to_owned()),
             reason: reason.to_owned(),
             remedy: remedy.to_owned(),
         })
@@ -106,7 +115,7 @@ impl Hold {
         Self {
             held: Held::Fencing,
             resources: Selection::Only(BTreeSet::new()),
-            node: node.to_owned(),
+            subject: Subject::Node(node.to_owned()),
             reason: reason.to_owned(),
             remedy: remedy.to_owned(),
         }
@@ -118,11 +127,19 @@ impl Hold {
         Self {
             held,
             resources,
-            node: node.to_owned(),
+            subject: Subject::Node(node.to_owned()),
             reason: format!(
                 "it may be {role} on {node}, a cluster member that has not joined the DC"
             ),
             remedy: format!("Start Pacemaker on {node}, or fence that node."),
+        }
+    }
+
+    /// The node whose state is in doubt, unless the hold is for a ticket.
+    pub fn node(&self) -> Option<&str> {
+        match &self.subject {
+            Subject::Node(name) => Some(name),
+            Subject::Ticket(_) => None,
         }
     }
 
@@ -140,7 +157,7 @@ impl Hold {
             held: kinds.find(|held| held.task() == task)?,
             resources: only
                 .or_else(|| element.attr("except").map(words).map(Selection::AllExcept))?,
-            node: text("node")?,
+            subject: text("node").map(Subject::Node).or(text("ticket").map(Subject::Ticket))?,
             reason: text("reason")?,
             remedy: text("remedy")?,
         })
@@ -154,6 +171,15 @@ impl Verdict {
     /// Whether the state of resources is read by Systole's rules. Otherwise it must equal upstream's.
     pub fn is_planned_or_observed(&self) -> bool {
         self.is_planned || self.is_observed
+    }
+
+    /// [PLAN-19] The tickets that resources need, and whose leases have expired.
+    pub fn expired_tickets(&self) -> BTreeSet<&str> {
+        let tickets = self.holds.iter().filter_map(|hold| match &hold.subject {
+            Subject::Ticket(id) => Some(id.as_str()),
+            Subject::Node(_) => None,
+        });
+        tickets.collect()
     }
 
     /// Marks a tool's copy of the CIB, so that [`Self::is_observed`] is set for it.
@@ -210,11 +236,15 @@ impl Verdict {
                 Selection::Only(ids) => ("resources", joined(ids)),
                 Selection::AllExcept(ids) => ("except", joined(ids)),
             };
+            let subject = match &hold.subject {
+                Subject::Node(name) => ("node", name.as_str()),
+                Subject::Ticket(id) => ("ticket", id.as_str()),
+            };
             let task = hold.held.task();
             let attributes = [
                 ("operation", task.as_str()),
                 (selector, &ids),
-                ("node", &hold.node),
+                subject,
                 ("reason", &hold.reason),
                 ("remedy", &hold.remedy),
             ];
@@ -240,13 +270,16 @@ mod tests {
         let hold = |held, resources| Hold {
             held,
             resources,
-            node: "n2".into(),
+            subject: Subject::Node("n2".into()),
             reason: "it may be running on n2".into(),
             remedy: "Fence n2.".into(),
         };
         let holds = vec![
             hold(Held::Start, Selection::Only(words("a b"))),
-            hold(Held::Promotion, Selection::AllExcept(words(""))),
+            Hold {
+                subject: Subject::Ticket("t".into()),
+                ..hold(Held::Promotion, Selection::AllExcept(words("")))
+            },
         ];
         let verdict = Verdict {
             is_planned: true,

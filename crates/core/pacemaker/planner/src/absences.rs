@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use cib_status::{Held, History, Hold, NodeState, Selection, cluster_nodes, nodes};
+use cib_status::{Held, History, Hold, NodeState, Selection, Subject, cluster_nodes, nodes};
 use ha_xml::NodeRef;
 use pcmk_types::{Task, ocf};
 
@@ -34,7 +34,7 @@ impl Absence {
         self.has_shut_down.then(|| Hold {
             held: Held::Connection,
             resources: Selection::Only(BTreeSet::from([node.clone()])),
-            node: node.clone(),
+            subject: Subject::Node(node.clone()),
             reason: format!(
                 "the remote node has shut down, and {server} accepts no connection yet"
             ),

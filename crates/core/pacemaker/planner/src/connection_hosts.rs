@@ -141,7 +141,7 @@ mod tests {
             let cib = Document::parse(text.replace("<cib>", &head).as_bytes()).expect("XML");
             let input = crate::Planner::default().prepare(cib, Default::default());
             let mut holds = input.doubts.holds().iter();
-            let found = holds.any(|it| it.held == crate::Held::Fencing && it.node == "far");
+            let found = holds.any(|it| it.held == crate::Held::Fencing && it.node() == Some("far"));
             assert_eq!(found, is_held, "{quorum} {policy} {host}");
         }
     }

@@ -1,6 +1,8 @@
 //! [PLAN-15] Migrations whose source cannot show whether the resource has reached the target.
 
-use cib_status::{ClaimEntry, Entry, Held, History, Hold, NodeState, Selection, nodes, set};
+use cib_status::{
+    ClaimEntry, Entry, Held, History, Hold, NodeState, Selection, Subject, nodes, set,
+};
 use ha_xml::{Document, NodeId, NodeRef};
 use pcmk_types::Task;
 use pcmk_types::key::{clone_strip, op_key};
@@ -84,7 +86,7 @@ pub(crate) fn holds(cib: NodeRef<'_>, notable: &Notable, doubts: &Doubts) -> Vec
     let holds = unfenced.map(|PendingMigration { rsc, source, .. }| Hold {
         held: Held::Start,
         resources: Selection::Only([clone_strip(rsc).to_owned()].into()),
-        node: source.clone(),
+        subject: Subject::Node(source.clone()),
         reason: format!("its migration may still be running on the lost node {source}"),
         remedy: format!("Fence {source}."),
     });
@@ -102,7 +104,7 @@ fn disconnected_targets(cib: NodeRef<'_>, notable: &Notable, doubts: &Doubts) ->
     let holds = held.map(|(node, history)| Hold {
         held: Held::Start,
         resources: Selection::Only([clone_strip(history.id()).to_owned()].into()),
-        node: node.to_owned(),
+        subject: Subject::Node(node.to_owned()),
         reason: format!("it may have migrated to the remote node {node}, which is disconnected"),
         remedy: format!("Start the connection to {node}, or fence that node."),
     });

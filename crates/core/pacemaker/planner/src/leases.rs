@@ -1,6 +1,6 @@
 //! [PLAN-19] Tickets that are still granted although booth's lease on them has expired.
 
-use cib_status::{Held, Hold, Selection, TicketState, lease_remedy};
+use cib_status::{Held, Hold, Selection, Subject, TicketState, lease_remedy};
 use ha_xml::NodeRef;
 use sansio::mutant;
 
@@ -20,7 +20,7 @@ pub(crate) fn holds(cib: NodeRef<'_>, constraints: &Constraints<'_>, now_s: i64)
             holds.extend((!ids.is_empty() && !is_missed).then(|| Hold {
                 held,
                 resources: Selection::Only(ids),
-                node: String::new(),
+                subject: Subject::Ticket(ticket.to_owned()),
                 reason: format!("it needs ticket {ticket}, whose lease from booth has expired"),
                 remedy: lease_remedy(ticket),
             }));
@@ -42,7 +42,9 @@ pub(crate) mod tests {
 
     fn input(ticket_state: &str) -> Input {
         let cib = format!(
-            "<cib><configuration><nodes><node id='1' uname='n1'/></nodes><resources><primitive \
+            "<cib have-quorum='1'><configuration><crm_config><cluster_property_set id='o'><nvpair \
+             id='f' name='stonith-enabled' value='false'/></cluster_property_set></crm_config>\
+             <nodes><node id='1' uname='n1'/></nodes><resources><primitive \
              id='free' class='lsb' type='a'/><group id='g'><primitive id='web' class='lsb' type='a'/>\
              </group><clone id='c'><meta_attributes id='m'><nvpair id='p' name='promotable' \
              value='true'/></meta_attributes><primitive id='db' class='ocf' provider='a' type='a'/>\
@@ -55,7 +57,8 @@ pub(crate) mod tests {
              <resource_ref id='g'/></resource_set></rsc_ticket><rsc_ticket id='y' ticket='t' rsc='db' \
              rsc-role='Promoted'/><rsc_ticket id='v' ticket='t' rsc='d' rsc-role='Promoted' \
              loss-policy='stop'/><rsc_ticket id='z' ticket='other' rsc='free'/></constraints>\
-             </configuration><status><tickets><ticket_state id='t' {ticket_state}/></tickets></status>\
+             </configuration><status><node_state id='1' uname='n1' in_ccm='5' crmd='5' join='member' \
+             expected='member'/><tickets><ticket_state id='t' {ticket_state}/></tickets></status>\
              </cib>"
         );
         Planner::default().prepare(Document::parse(cib.as_bytes()).unwrap(), options())
@@ -91,6 +94,15 @@ pub(crate) mod tests {
             scheduler::Plan::make(cluster, Default::default()).graph().settings.valid_until,
             Some(1201)
         );
+    }
+
+    #[test]
+    fn a_held_action_names_the_ticket() {
+        let cib = input("granted='true' lease-end='999'").cib;
+        let cluster = Cluster::unpack_with_options(&cib, options()).unwrap();
+        let plan = scheduler::Plan::make(cluster, Default::default());
+        let mut reasons = plan.actions.latest_first().map(|it| plan.actions[it].reason.as_deref());
+        assert!(reasons.any(|it| it == Some("expired ticket t")));
     }
 
     #[test]

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use cib_status::{
-    Held, History, Hold, NodeState, Selection, Verdict, cluster_nodes, histories, nodes,
+    Held, History, Hold, NodeState, Selection, Subject, Verdict, cluster_nodes, histories, nodes,
 };
 use ha_xml::NodeRef;
 use pcmk_types::key::clone_strip;
@@ -52,7 +52,7 @@ fn guest_holds(cib: NodeRef<'_>, member: &str, kept_off: &BTreeSet<String>) -> V
             && !histories(cib).any(|it| it.id() == container && may_be_active(it))
     });
     let hold = Hold::for_unknown_member(Held::Fencing, Selection::Only(BTreeSet::new()), member);
-    guests.into_keys().map(|node| Hold { node, ..hold.clone() }).collect()
+    guests.into_keys().map(|node| Hold { subject: Subject::Node(node), ..hold.clone() }).collect()
 }
 
 /// A member for whose probes the scheduler waits before it starts any resource.

@@ -3,7 +3,7 @@
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 
-use cib_status::{Held, History, Hold, NodeState, Selection, nodes, remote_address};
+use cib_status::{Held, History, Hold, NodeState, Selection, Subject, nodes, remote_address};
 use ha_xml::{Document, NodeRef};
 use sansio::mutant;
 use sched_model::UnpackOptions;
@@ -44,7 +44,7 @@ pub(crate) fn holds(
         (has_fencing && node.histories().any(is_at_stake)).then(|| Hold {
             held: Held::Connection,
             resources: Selection::Only(BTreeSet::from([name.to_owned()])),
-            node: name.to_owned(),
+            subject: Subject::Node(name.to_owned()),
             reason: format!("resources may still be active at its former address, {former}"),
             remedy: format!("Wait for the fencing of {name}, or restore that address."),
         })

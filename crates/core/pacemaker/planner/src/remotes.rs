@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use cib_status::{Held, History, Hold, NodeState, Selection, cluster_nodes, nodes};
+use cib_status::{Held, History, Hold, NodeState, Selection, Subject, cluster_nodes, nodes};
 use ha_xml::NodeRef;
 use pcmk_types::ocf;
 use sansio::mutant;
@@ -90,7 +90,7 @@ impl Remotes {
             holds.extend(unprobed_member.map(|member| Hold {
                 held: Held::Promotion,
                 resources: suspects.clone(),
-                node: node.clone(),
+                subject: Subject::Node(node.clone()),
                 reason: format!(
                     "it may be promoted on the remote node {node}, which cannot be connected \
                      before {member} has joined"

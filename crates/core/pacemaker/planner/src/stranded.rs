@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use cib_status::{Held, History, Hold, NodeState, Selection, cluster_nodes, nodes};
+use cib_status::{Held, History, Hold, NodeState, Selection, Subject, cluster_nodes, nodes};
 use ha_xml::NodeRef;
 use pcmk_types::Task;
 use pcmk_types::key::clone_strip;
@@ -83,7 +83,7 @@ pub(crate) fn holds(cib: NodeRef<'_>, doubts: &Doubts, has_fencing: bool) -> Vec
             holds.extend((!ids.is_empty()).then(|| Hold {
                 held,
                 resources: Selection::Only(ids),
-                node: name.to_owned(),
+                subject: Subject::Node(name.to_owned()),
                 reason: format!("it may be {role} on {kind}{name}, which {state}"),
                 remedy: remedy.clone(),
             }));

@@ -294,13 +294,6 @@ impl Cluster {
         }
     }
 
-    /// [PLAN-19] The tickets that are still granted although their leases have ended.
-    pub fn expired_tickets(&self) -> impl Iterator<Item = &str> {
-        let expired =
-            self.tickets.iter().filter(|(_, it)| it.lease_end.is_some_and(|end| end < self.now));
-        expired.map(|(id, _)| &**id)
-    }
-
     /// Requests another scheduler run at this time, unless it has passed or an earlier run is
     /// requested.
     pub fn recheck_at(&mut self, time: i64) {

@@ -35,6 +35,8 @@ pub struct Node {
     pub discovery: Discovery,
     /// Whether the node is a member of the cluster, or its remote connection is active.
     pub online: bool,
+    /// Whether a remote node counts as online only because the transition starts its connection.
+    pub awaits_connection: bool,
     /// Whether the node must not run resources: by its `standby` attribute, after a failure, or
     /// while it is pending.
     pub standby: bool,
@@ -89,6 +91,7 @@ impl Node {
             score,
             discovery: Discovery::Always,
             online: false,
+            awaits_connection: false,
             standby: false,
             standby_onfail: false,
             pending: false,

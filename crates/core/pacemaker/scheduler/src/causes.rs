@@ -4,6 +4,7 @@ use cib_status::Hold;
 use pcmk_types::boolean::is_true;
 use pcmk_types::score::{INFINITY, parse_score};
 use sched_model::node::Capacity;
+use sched_model::options::HealthStrategy;
 use sched_model::reasons::Cause;
 use sched_model::role::{Discovery, MultiplyActive};
 use sched_model::{Cluster, NodeIdx, ResourceKind, Role, RscFlags, RscIdx};
@@ -421,6 +422,11 @@ pub(crate) fn location_cause(cluster: &Cluster, location: &Location) -> Cause {
     let Some(source) = location.source else {
         let mut cause = Cause::new("health", "node health")
             .with_remedy("List the #health attributes with `cibadmin --query | grep '#health'`.");
+        let options = &cluster.options;
+        if options.health == HealthStrategy::Progressive && options.health_base < 0 {
+            cause.text = format!("node health (node-health-base is {})", options.health_base);
+            cause = cause.with_remedy("Raise node-health-base, or the #health attributes.");
+        }
         for (node, _) in &location.nodes {
             cause = cause.with_node_origin(cluster, *node);
         }
@@ -497,7 +503,7 @@ pub(crate) fn no_instance_cause(cluster: &Cluster, instance: RscIdx, node: NodeI
 /// The cause that cites a hold of the planner.
 pub(crate) fn from_hold(cluster: &Cluster, hold: &Hold) -> Cause {
     let cause = Cause::new("hold", &*hold.reason).with_remedy(&*hold.remedy);
-    match cluster.node_named(&hold.node) {
+    match hold.node().and_then(|name| cluster.node_named(name)) {
         Some(node) => cause.with_node_origin(cluster, node),
         None => cause,
     }

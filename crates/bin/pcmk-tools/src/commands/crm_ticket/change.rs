@@ -144,15 +144,20 @@ fn set_attributes(
 /// [PLAN-19] The new value of [`LEASE_END`], if the command changes it. A revocation or a grant by
 /// hand ends the lease. booth's repetition of an expired grant does not.
 fn lease_end(args: &CrmTicketArgs, before: Option<&Ticket>) -> Option<i64> {
-    let grants = args.set.get("granted").map(|value| is_true(value.as_str()));
     let was_granted = before.is_some_and(|ticket| ticket.granted);
+    let sets_granted = args.set.get("granted").map(|value| is_true(value.as_str()));
     let expires = args.set.get("expires");
+
     // booth can round the present time up by a second.
     let now = crate::times::local_now().epoch_s + 1;
-    let future = expires.and_then(|text| text.parse().ok()).filter(|time| *time > now);
-    let ends_lease = grants.is_some_and(|grants| !grants || !was_granted || expires.is_none());
+    let new_end = expires.and_then(|text| text.parse().ok()).filter(|time| *time > now);
+    if new_end.is_some() && sets_granted.unwrap_or(was_granted) {
+        return new_end;
+    }
+
     let had_lease = before.is_some_and(|ticket| ticket.attributes.get(LEASE_END).is_some());
-    future.filter(|_| grants.unwrap_or(was_granted)).or((ends_lease && had_lease).then_some(0))
+    let repeats_grant = was_granted && sets_granted == Some(true) && expires.is_some();
+    (had_lease && sets_granted.is_some() && !repeats_grant).then_some(0)
 }
 
 fn change_status(

@@ -135,6 +135,7 @@ fn monitors_and_orders() {
 fn a_standby_site_waits_for_its_ticket() {
     let ticket = &constraint(r#"rsc_ticket id="t" rsc="db" ticket="a""#);
     let granted = r#"s|<status>|&<tickets><ticket_state id="a" granted="true"/></tickets>|"#;
+    let expired = r#"s/granted="true"/& lease-end="5"/"#;
     let role = r#"s/id="t" rsc="db"/id="t" rsc="dbs" rsc-role="Promoted"/"#;
     let promotable = &format!("{PROMOTABLE}; {}", super::PROMOTE_FIRST);
     assert_cases(
@@ -142,7 +143,8 @@ fn a_standby_site_waits_for_its_ticket() {
         &[
             (&[ticket], ""),
             (&[ticket, granted, "/ticket_state/s/true/false/"], ""),
-            (&[granted, r#"s/granted="true"/& lease-end="5"/"#], "ticket-expired:a"),
+            (&[ticket, granted, expired], "ticket-expired:a node-failure:n1"),
+            (&[granted, expired], ""),
             (&[promotable, ticket, role], ""),
             (&[promotable, ticket, role, r#"s/ticket="a"/& loss-policy="stop"/"#], ""),
             (&[promotable, ticket, role, granted], "resource-down:web"),

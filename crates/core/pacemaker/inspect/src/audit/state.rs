@@ -33,7 +33,7 @@ pub(crate) fn check(
     } else if plan.quorate && !plan.nodes.is_empty() {
         check_resources(plan, pinned, report);
     }
-    for ticket in plan.expired_tickets() {
+    for ticket in plan.verdict.expired_tickets() {
         report.error(
             "ticket-expired",
             ticket,

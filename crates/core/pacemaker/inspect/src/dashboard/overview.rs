@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ha_xml::Form;
 use ha_xml::digest::{Hex, md5_hex};
+use pcmk_types::Task;
 use pcmk_types::boolean::is_true;
 use pcmk_types::key::clone_strip;
 use pcmk_types::score::{INFINITY, add_scores, parse_score};
@@ -130,7 +131,8 @@ impl NodeRow {
         ["unclean", "pending", "offline", "maintenance", "standby", "online"];
 
     fn of(node: &Node) -> Self {
-        let applies = [node.unclean, node.pending, !node.online, node.maintenance, node.standby];
+        let applies =
+            [node.unclean, node.pending, !is_connected(node), node.maintenance, node.standby];
         let mut fail_counts: BTreeMap<String, i32> = BTreeMap::new();
         for (name, count) in node.attrs.iter() {
             let resource = name.strip_prefix("fail-count-").and_then(|rest| rest.split('#').next());
@@ -154,6 +156,10 @@ impl NodeRow {
         !matches!(self.state, "unclean" | "pending" | "offline")
             && self.id.is_none_or(|id| ring.members.contains(&id))
     }
+}
+
+fn is_connected(node: &Node) -> bool {
+    node.online && !node.awaits_connection
 }
 
 impl ResourceRow {
@@ -187,9 +193,13 @@ impl ResourceRow {
         let nodes = || resource.running_on.iter().map(|node| &cluster[*node]);
         let role = match nodes().next() {
             None => Role::Stopped,
-            Some(_) if nodes().all(|node| !node.online) => Role::Unknown,
+            Some(_) if !nodes().any(is_connected) || cluster.is_presumed_active(rsc) => {
+                Role::Unknown
+            }
+            Some(_) if resource.pending_task == Some(Task::Promote) => Role::Unpromoted,
             Some(_) => resource.role,
         };
+        let is_starting = role > Role::Stopped && resource.pending_task == Some(Task::Start);
         Self {
             id: resource.id.to_string(),
             parent: resource.parent.map(|_| cluster[cluster.outermost(rsc)].id.to_string()),
@@ -200,7 +210,7 @@ impl ResourceRow {
                 ResourceKind::Bundle => Some("bundle"),
             },
             agent: resource.def.attr("type").unwrap_or_default().to_owned(),
-            role: role.text(),
+            role: if is_starting { "Starting" } else { role.text() },
             nodes: nodes().map(|node| node.name.to_string()).collect(),
             enabled: !cluster.is_disabled(rsc),
             promotable: cluster.wants_promotion(rsc),

@@ -94,7 +94,7 @@ impl Diagnosis {
             (!has_dc, "There is no DC, so no action is executed and the status may be outdated."),
         ];
         let general = conditions.into_iter().filter(|it| it.0).map(|it| it.1.to_owned());
-        let leases = self.plan.expired_tickets().map(|ticket| {
+        let leases = self.plan.verdict.expired_tickets().into_iter().map(|ticket| {
             format!("{} {}", expired_lease(ticket), cib_status::lease_remedy(ticket))
         });
         general.chain(leases).collect()

@@ -151,7 +151,10 @@ impl Diagnosis {
             } else {
                 Condition::Spare
             }
-        } else if self.is_changed(Subject::Resource(rsc)) || self.has_pending_action(rsc) {
+        } else if self.is_changed(Subject::Resource(rsc))
+            || self.has_pending_action(rsc)
+            || plan.is_presumed_active(rsc)
+        {
             Condition::Changing
         } else if !will_run {
             Condition::Disabled

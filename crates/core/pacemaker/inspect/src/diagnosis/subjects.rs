@@ -138,6 +138,7 @@ impl Diagnosis {
             .or_else(|| self.blocked_shutdown(node))
             .or_else(|| plan.unavailability(node))
             .or_else(|| self.without_host(node))
+            .or_else(|| self.unconnected(node))
             .or(unhealthy)
             .unwrap_or_else(online);
         let active: Vec<&str> = plan[node].running.iter().map(|rsc| &*plan[*rsc].id).collect();
@@ -161,6 +162,17 @@ impl Diagnosis {
         let causes =
             std::iter::once(cause).chain(unclean.map(|cause| Cause::clone(cause))).collect();
         Summary { answer: format!("{decision}."), decision, details: vec![runs], next_step, causes }
+    }
+
+    /// The state of a remote node that the scheduler takes for online before it is connected.
+    fn unconnected(&self, node: NodeIdx) -> Option<Cause> {
+        let (plan, name) = (&self.plan, &self.plan[node].name);
+        let connection = plan[node].connection.filter(|_| plan[node].awaits_connection)?;
+        let host = &plan[plan[connection].assigned_node()?].name;
+        let text = format!("{name} is not connected yet, and {host} is to connect to it");
+        let remedy =
+            format!("If that takes long, make sure that pacemaker-remoted runs on {name}.");
+        Some(Cause::new("node", text).with_resource_origin(plan, connection).with_remedy(remedy))
     }
 
     /// The state of a remote node that the scheduler takes for online, although its host is lost.

@@ -81,8 +81,8 @@ pub fn other_dc_assumption(cib: &Document) -> Option<String> {
     let own = planner::dc_version(sched_model::feature_set_of(cib).ok()?);
     (version != own).then(|| {
         format!(
-            "The DC decides as this release does. It runs version {version}, which may place \
-             resources differently and lack the holds."
+            "The forecast uses this release's scheduler. The DC runs version {version}, which may \
+             place resources differently and may not hold unsafe starts."
         )
     })
 }

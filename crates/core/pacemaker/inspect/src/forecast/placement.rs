@@ -249,7 +249,7 @@ impl Placement {
         let container = self.resources.get(self.containers.get(node)?)?;
         let from = container.before.keys().next().cloned();
         let to = container.now.keys().next().cloned();
-        let has_moved = change.kind == ChangeKind::Restart && from != to;
+        let has_moved = change.kind == ChangeKind::Restart && from.is_some() && from != to;
         has_moved.then(|| Change { kind: ChangeKind::Move, from, to, ..change.clone() })
     }
 

@@ -50,6 +50,12 @@ impl Cluster {
         self.claims.contains(&PendingClaim { node, name: Arc::clone(name) })
     }
 
+    /// Whether only unverified claims on online nodes show a resource as active.
+    pub fn is_presumed_active(&self, rsc: RscIdx) -> bool {
+        let nodes = &self[rsc].running_on;
+        !nodes.is_empty() && nodes.iter().all(|it| self[*it].online && self.is_claimed_on(rsc, *it))
+    }
+
     fn unpack_claim(&mut self, node: NodeIdx, history: &RscHistory, claim: ClaimEntry) {
         let Some(name) = history.id.as_deref() else { return };
         let found = self.find_for_history(node, name);

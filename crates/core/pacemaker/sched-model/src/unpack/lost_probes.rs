@@ -20,10 +20,9 @@ impl Cluster {
         history: &RscHistory,
     ) -> bool {
         let Some(connection) = self[node].connection else { return false };
-        let is_held =
-            self.verdict.holds.iter().any(|hold| {
-                *hold.node == *self[node].name && hold.covers(&Task::Start, &self[rsc].id)
-            });
+        let is_held = self.verdict.holds.iter().any(|hold| {
+            hold.node() == Some(&self[node].name) && hold.covers(&Task::Start, &self[rsc].id)
+        });
         let is_managed = self[rsc].is(RscFlags::MANAGED)
             && self[connection].is(RscFlags::MANAGED)
             && !self[node].maintenance;

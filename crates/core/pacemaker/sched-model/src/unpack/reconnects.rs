@@ -27,7 +27,7 @@ impl Cluster {
 
     /// Whether a guest's connection has failed on a host, and has not been started there since. Its
     /// stop is then the first step of the guest's recovery.
-    fn has_ended_in_failure(&self, guest: NodeIdx, host: NodeIdx) -> bool {
+    pub fn has_ended_in_failure(&self, guest: NodeIdx, host: NodeIdx) -> bool {
         // Any cluster node can have the connection of a container that runs on a remote node.
         let may_connect = |node: &&NodeIdx| **node == host || self[host].is_remote();
         let nodes = self.node_order.iter().filter(may_connect);

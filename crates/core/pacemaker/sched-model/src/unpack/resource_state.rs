@@ -320,7 +320,7 @@ impl Cluster {
         let mut holds = self.verdict.holds.iter();
         state.online
             && !state.is_remote()
-            && holds.any(|hold| hold.held == Held::Fencing && *hold.node == *state.name)
+            && holds.any(|hold| hold.held == Held::Fencing && hold.node() == Some(&state.name))
     }
 
     /// Records that a resource's state on a node is known. For an anonymous instance, that also

@@ -276,6 +276,7 @@ impl Assigner<'_> {
         }
         let node = &mut self.cluster[node];
         if will_run {
+            node.awaits_connection |= is_expected && !node.online;
             node.online |= is_expected;
             if node.unseen {
                 node.unclean = false;

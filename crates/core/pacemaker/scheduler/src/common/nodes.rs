@@ -88,7 +88,7 @@ pub(crate) fn any_usable(cluster: &Cluster, table: &NodeTable) -> bool {
 /// The hold that keeps this partition from fencing a node.
 pub(crate) fn fencing_hold(cluster: &Cluster, node: NodeIdx) -> Option<&Hold> {
     let mut holds = cluster.verdict.holds.iter();
-    holds.find(|hold| hold.held == Held::Fencing && *hold.node == *cluster[node].name)
+    holds.find(|hold| hold.held == Held::Fencing && hold.node() == Some(&cluster[node].name))
 }
 
 /// Parses a score, which may be `red`, `yellow` or `green`. An invalid one counts as 0.

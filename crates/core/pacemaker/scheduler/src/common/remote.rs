@@ -63,7 +63,8 @@ pub(crate) fn has_failed_attempt(cluster: &Cluster, rsc: RscIdx) -> bool {
 /// failed and no host is left to try it.
 pub(crate) fn is_hold_stuck(cluster: &Cluster, node: NodeIdx) -> bool {
     let Some(rsc) = cluster[node].connection else { return false };
-    let is_for_node = |hold: &Hold| hold.held == Held::Start && *hold.node == *cluster[node].name;
+    let is_for_node =
+        |hold: &Hold| hold.held == Held::Start && hold.node() == Some(&cluster[node].name);
     cluster.is_remote_node(node)
         && (cluster.verdict.holds.iter().any(is_for_node)
             || cluster.verdict.unseen.contains(&*cluster[node].name))

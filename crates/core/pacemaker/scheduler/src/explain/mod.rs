@@ -101,6 +101,8 @@ pub struct FenceReport {
     pub causes: Vec<Arc<Cause>>,
     /// False if it waits for an action that cannot run, such as the stop of a guest's container.
     pub is_in_graph: bool,
+    /// The resource that contains the node, if that is a guest.
+    pub container: Option<Arc<str>>,
 }
 
 impl Plan {
@@ -379,9 +381,10 @@ impl Plan {
                 causes.push(Arc::new(self.default_fencing_cause(node, idx)));
             }
             let reason = action.reason.clone();
+            let container = self.guest_container(node).map(|it| Arc::clone(&self[it].id));
             let (node, is_in_graph) =
                 (Arc::clone(&self[node].name), action.is(ActionFlags::ADDED_TO_GRAPH));
-            fencing.push(FenceReport { task, node, reason, causes, is_in_graph });
+            fencing.push(FenceReport { task, node, reason, causes, is_in_graph, container });
         }
         fencing
     }

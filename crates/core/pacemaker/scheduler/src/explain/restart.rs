@@ -30,6 +30,7 @@ impl Plan {
         let found =
             found.or_else(|| self.failure_inside(rsc)).or_else(|| self.unfinished_start(rsc, on));
         let found = found.or_else(|| self.has_new_parameters(rsc, on).then(changed));
+        let found = found.or_else(|| self.fenced_guest(rsc, on));
         found.or_else(|| self.restarted_host(rsc, on)).unwrap_or_default()
     }
 
@@ -78,9 +79,40 @@ impl Plan {
             self[*rsc].is(RscFlags::FAILED)
                 && (is_on_guest || self[*rsc].container == Some(container))
         });
-        let (rsc, failure) = inside.find_map(|rsc| Some((rsc, self.latest_failure(rsc)?)))?;
+        inside.find_map(|rsc| self.contained_failure(rsc))
+    }
+
+    fn contained_failure(&self, rsc: RscIdx) -> Option<Cause> {
+        let failure = self.latest_failure(rsc)?;
         let text = format!("it contains {}, which has failed ({})", self[rsc].id, failure.text);
         Some(Cause { text, ..failure })
+    }
+
+    /// The cause if a container is restarted to fence its guest. A failed connection no longer
+    /// counts as failed once it has stopped.
+    fn fenced_guest(&self, container: RscIdx, host: NodeIdx) -> Option<Cause> {
+        let mut guests = self.node_order.iter().copied();
+        let guest = guests.find(|it| self.guest_container(*it) == Some(container))?;
+        let fencing = self.reasons.as_deref()?.fencing.get(&guest)?.first()?;
+        let connection = self[guest].connection.filter(|_| self.has_ended_in_failure(guest, host));
+        connection.and_then(|it| self.contained_failure(it)).or_else(|| {
+            let text = format!("its node {} must be fenced: {}", self[guest].name, fencing.text);
+            Some(Cause { text, ..Cause::clone(fencing) })
+        })
+    }
+
+    /// [CLAIM-6] The cause if a resource counts as active on a node only because of a claim.
+    pub(super) fn unverified_claim(&self, rsc: RscIdx, on: NodeIdx) -> Option<Cause> {
+        let name = &self[on].name;
+        self.is_presumed_active(rsc).then(|| {
+            let text = format!("no probe has confirmed the record that it is active on {name}");
+            let cause = Cause::new("pending", text).with_remedy(format!(
+                "Wait for the probe. It runs after any action that is still pending on {name}."
+            ));
+            let history_name = self[rsc].history_name.as_deref().unwrap_or(&self[rsc].id);
+            let entry = self.last_entry(name, history_name);
+            entry.iter().fold(cause, |cause, entry| cause.with_history_origin(name, entry))
+        })
     }
 
     /// The cause if the resource has `START_PENDING`, which means either a start without a result

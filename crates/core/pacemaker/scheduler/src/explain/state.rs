@@ -35,6 +35,8 @@ impl Plan {
             "is stopping"
         } else if resource.pending_task == Some(Task::Promote) {
             "is being promoted"
+        } else if self.is_presumed_active(rsc) {
+            if resource.role == Role::Promoted { "may be promoted" } else { "may be running" }
         } else if resource.role == Role::Promoted {
             "is promoted"
         } else {

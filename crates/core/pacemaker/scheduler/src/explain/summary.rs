@@ -89,7 +89,8 @@ impl FenceReport {
         }
         let remedy = self.causes.iter().find_map(|cause| cause.remedy.clone());
         let (mut details, mut active) = (Vec::new(), Vec::new());
-        for text in texts {
+        // The fencing of a guest marks its container as failed, which is no further cause.
+        for text in texts.filter(|it| it != "container failed") {
             match text.strip_suffix(" is thought to be active there") {
                 Some(id) => active.push(id.to_owned()),
                 None => details.push(format!("In addition, {}", fencing_reason(&text))),
@@ -107,8 +108,11 @@ impl FenceReport {
             decision,
             details,
             causes: self.causes.iter().take(1).map(|cause| Cause::clone(cause)).collect(),
-            next_step: remedy.unwrap_or_else(|| {
-                format!("To see the result, run `stonith_admin --history {node} --verbose`.")
+            next_step: remedy.unwrap_or_else(|| match &self.container {
+                Some(id) => format!("A guest is fenced by stopping {id}. Run `systole why {id}`."),
+                None => {
+                    format!("To see the result, run `stonith_admin --history {node} --verbose`.")
+                }
             }),
         }
     }
@@ -208,13 +212,13 @@ impl Plan {
         if let Some(node) = unfenced.filter(|_| is_stranded) {
             return Verdict::new("cannot be recovered", causes::unavailable(self, node));
         }
-        if let Some(hold) = resource
+        if let Some((node, hold)) = resource
             .running_on
             .iter()
-            .find_map(|node| fencing_hold(self, *node))
+            .find_map(|node| Some((*node, fencing_hold(self, *node)?)))
             .filter(|_| resource.running_on.iter().any(|node| self[*node].unclean))
         {
-            let text = format!("{} will not be fenced, because {}", hold.node, hold.reason);
+            let text = format!("{} will not be fenced, because {}", self[node].name, hold.reason);
             let cause = Cause::new("hold", text).with_remedy(&*hold.remedy);
             return Verdict::new("cannot be recovered", cause);
         }
@@ -364,6 +368,9 @@ impl Plan {
         }
         if let Some(cause) = self.unmonitored_cause(on) {
             return Verdict::new("is in an unknown state until that node is reconnected", cause);
+        }
+        if let Some(cause) = self.unverified_claim(rsc, on) {
+            return Verdict::new("will be probed there", cause);
         }
         if resource.is(RscFlags::RELOAD) {
             return Verdict::new("will be reloaded", changed());

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use cib_status::{Held, Hold, Selection};
+use cib_status::{Held, Hold, Selection, Subject};
 use pcmk_types::Task;
 use sched_model::{ActionFlags, ActionIdx, Cluster, RscFlags};
 
@@ -14,7 +14,7 @@ pub(crate) type HeldActions = BTreeMap<ActionIdx, usize>;
 /// Makes the required actions that a hold covers unrunnable.
 pub(super) fn apply_holds(cluster: &mut Cluster, held_actions: &mut HeldActions) {
     for (index, hold) in cluster.verdict.holds.clone().iter().enumerate() {
-        let needed = needed_to_connect(cluster, &hold.node);
+        let needed = hold.node().map(|node| needed_to_connect(cluster, node)).unwrap_or_default();
         for idx in cluster.actions.latest_first().filter(|idx| !needed.contains(idx)) {
             let action = &cluster.actions[idx];
             let would_run = action.is(ActionFlags::RUNNABLE)
@@ -30,9 +30,9 @@ pub(super) fn apply_holds(cluster: &mut Cluster, held_actions: &mut HeldActions)
             );
             cluster.reports.log_only_warning("apply_holds", text);
             cluster.actions[idx].flags.remove(ActionFlags::RUNNABLE);
-            let doubt = match hold.node.as_str() {
-                "" => "expired ticket".to_owned(),
-                node => format!("unknown state of {node}"),
+            let doubt = match &hold.subject {
+                Subject::Node(name) => format!("unknown state of {name}"),
+                Subject::Ticket(id) => format!("expired ticket {id}"),
             };
             cluster.actions[idx].set_reason(Some(&doubt), true);
             held_actions.insert(idx, index);

@@ -3,6 +3,7 @@
 #![allow(clippy::disallowed_methods, reason = "the test reads its cases")]
 
 mod incidents;
+mod unconfirmed;
 mod undo;
 
 use std::collections::BTreeSet;
