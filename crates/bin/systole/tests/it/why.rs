@@ -130,3 +130,20 @@ fn an_expired_lease_holds_a_start_but_demotes_nothing() {
     let text = ask(&format!("{PROMOTABLE}; {demoted}"), "systole why db:0 -x cib.xml");
     assert!(text.contains("demoted") && !text.contains("it needs ticket a"), "{text}");
 }
+
+/// [SCHED-142]
+#[test]
+fn why_follows_an_order_that_prevents_every_promotion() {
+    let scratch = Scratch::new("why-unpaired");
+    let edit = concat!(
+        r#"s|<nvpair id="p"|<nvpair id="i" name="interleave" value="true"/>&|; "#,
+        r#"s|<resources>|&<clone id="bases"><meta_attributes id="b"><nvpair id="r" name="target-role" "#,
+        r#"value="Stopped"/></meta_attributes><primitive id="base" class="lsb" type="a"/></clone>|; "#,
+        r#"s|</constraints>|<rsc_order id="o" first="bases" then="dbs" first-action="start" "#,
+        r#"then-action="promote"/>&|; "#,
+        r#"s|uname="n1"/>|uname="n1"><instance_attributes id="a"><nvpair id="s" name="master-db" "#,
+        r#"value="5"/></instance_attributes></node>|"#,
+    );
+    let (_, text) = run(&scratch, &format!("{PROMOTABLE}; {edit}"), "systole why db:0 -x cib.xml");
+    assert!(text.contains("will not be promoted") && text.contains("-r bases --meta"), "{text}");
+}

@@ -158,7 +158,9 @@ fn fencing(out: &mut Metrics, cluster: &Overview, entries: &[&HistoryEntry]) {
     labelled().for_each(|(labels, (count, _))| counts.set(&labels, *count));
     let times = out
         .gauge("fencing_last_timestamp_seconds", "When the latest of these operations completed.");
-    labelled().for_each(|(labels, (_, latest))| times.set(&labels, *latest as f64));
+    labelled()
+        .filter(|(_, (_, latest))| *latest > 0)
+        .for_each(|(labels, (_, latest))| times.set(&labels, *latest as f64));
 }
 
 fn failed_fencing(out: &mut Metrics, cluster: &Overview, failures: &[FencingFailure]) {

@@ -9,8 +9,8 @@ use pcmk_types::boolean::is_true;
 use pcmk_types::key::clone_strip;
 use pcmk_types::score::{INFINITY, add_scores, parse_score};
 use sched_model::attributes::get_attr;
-use sched_model::node::Node;
-use sched_model::{Cluster, ResourceKind, Role, RscFlags, RscIdx};
+use sched_model::{NodeIdx, ResourceKind, Role, RscFlags, RscIdx};
+use scheduler::Plan;
 use serde::Serialize;
 
 use crate::audit::AwaitingTicket;
@@ -104,7 +104,7 @@ impl Overview {
             fencing_enabled: cluster.options.fencing_enabled,
             maintenance: cluster.options.maintenance,
             restricted: is_true(option("enable-acl")) || option("dc-version").is_none(),
-            nodes: cluster.node_order.iter().map(|node| NodeRow::of(&cluster[*node])).collect(),
+            nodes: NodeRow::all(diagnosis.plan()),
             resources: ResourceRow::all(diagnosis),
         }
     }
@@ -130,9 +130,24 @@ impl NodeRow {
     pub const STATES: [&str; 6] =
         ["unclean", "pending", "offline", "maintenance", "standby", "online"];
 
-    fn of(node: &Node) -> Self {
-        let applies =
-            [node.unclean, node.pending, !is_connected(node), node.maintenance, node.standby];
+    /// A bundle's node is listed only while it is in use. Its resources show whether it should be.
+    fn all(plan: &Plan) -> Vec<Self> {
+        let is_listed = |node: &&NodeIdx| {
+            let is_used = is_connected(plan, **node) || !plan[**node].running.is_empty();
+            is_used || !plan.is_bundle_node(**node)
+        };
+        plan.node_order.iter().filter(is_listed).map(|node| Self::of(plan, *node)).collect()
+    }
+
+    fn of(plan: &Plan, index: NodeIdx) -> Self {
+        let node = &plan[index];
+        let applies = [
+            node.unclean,
+            node.pending,
+            !is_connected(plan, index),
+            node.maintenance,
+            node.standby,
+        ];
         let mut fail_counts: BTreeMap<String, i32> = BTreeMap::new();
         for (name, count) in node.attrs.iter() {
             let resource = name.strip_prefix("fail-count-").and_then(|rest| rest.split('#').next());
@@ -158,15 +173,18 @@ impl NodeRow {
     }
 }
 
-fn is_connected(node: &Node) -> bool {
-    node.online && !node.awaits_connection
+/// The scheduler can take a remote node for online although nothing can reach it.
+fn is_connected(plan: &Plan, index: NodeIdx) -> bool {
+    let node = &plan[index];
+    let is_lost = node.is_remote() && (node.unclean || plan.unmonitored_cause(index).is_some());
+    node.online && !node.awaits_connection && !is_lost
 }
 
 impl ResourceRow {
     fn all(diagnosis: &Diagnosis) -> Vec<Self> {
         let cluster = diagnosis.plan().cluster();
         let mut rows: Vec<Self> =
-            diagnosis.primitives().map(|rsc| Self::of(cluster, rsc)).collect();
+            diagnosis.primitives().map(|rsc| Self::of(diagnosis.plan(), rsc)).collect();
         // A clone has an instance for every node, including those that are not meant to run one.
         let mut is_served: BTreeMap<String, bool> = BTreeMap::new();
         for row in &rows {
@@ -188,14 +206,13 @@ impl ResourceRow {
         rows
     }
 
-    fn of(cluster: &Cluster, rsc: RscIdx) -> Self {
+    fn of(cluster: &Plan, rsc: RscIdx) -> Self {
         let resource = &cluster[rsc];
         let nodes = || resource.running_on.iter().map(|node| &cluster[*node]);
+        let is_reached = resource.running_on.iter().any(|node| is_connected(cluster, *node));
         let role = match nodes().next() {
             None => Role::Stopped,
-            Some(_) if !nodes().any(is_connected) || cluster.is_presumed_active(rsc) => {
-                Role::Unknown
-            }
+            Some(_) if !is_reached || cluster.is_presumed_active(rsc) => Role::Unknown,
             Some(_) if resource.pending_task == Some(Task::Promote) => Role::Unpromoted,
             Some(_) => resource.role,
         };

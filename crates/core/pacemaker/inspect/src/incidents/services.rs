@@ -368,7 +368,10 @@ impl Services {
 
     pub(super) fn has_outage_at(&self, time_ms: i64) -> bool {
         let ends_later = |it: &Outage| it.end_ms().is_none_or(|end_ms| end_ms > time_ms);
-        self.outages.iter().any(|it| it.began.time_ms <= time_ms && ends_later(it))
+        let mut all = self.outages.iter().enumerate();
+        all.any(|(index, it)| {
+            it.began.time_ms <= time_ms && ends_later(it) && !self.is_harmless(index)
+        })
     }
 
     /// Whether an outage in this period may have left no record.

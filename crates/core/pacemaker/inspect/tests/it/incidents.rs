@@ -1,5 +1,7 @@
 //! Incidents from staged journals and logs. The simulator's stack `incidents` covers random faults.
 
+mod guests;
+
 use event_journal::{
     Action, ActionResult, Decision, Event, Fencing, NodeServices, RingChange, RingMember,
 };
@@ -418,6 +420,21 @@ fn a_change_explains_a_stop_that_follows_notifications() {
         journals.only_incident().cause.to_string().contains("rsc_location ban")
     };
     assert_eq!([is_blamed(false), is_blamed(true)], [true, false]);
+}
+
+#[test]
+fn a_completed_change_does_not_explain_the_stop_for_the_next_one() {
+    let mut journals = Journals::with_web_on_n2();
+    let change = |text: &str| {
+        let (client, origin) = ("cibadmin".into(), "n2".into());
+        Event::ConfigChanged { user: None, client, origin, changes: vec![text.into()] }
+    };
+    journals.add(50, "n2", change("modified primitive web"));
+    journals.add(50, "n1", Event::DcIdle);
+    journals.add(51, "n2", change("created rsc_location ban"));
+    journals.add(51, "n1", Event::DcBusy { is_recheck: false });
+    journals.action(52, "n2", "stop", ocf::OK);
+    assert!(journals.only_incident().cause.to_string().contains("rsc_location ban"));
 }
 
 /// The guest has the name of its connection, which is `web` here.

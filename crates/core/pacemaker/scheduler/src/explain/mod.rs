@@ -343,7 +343,10 @@ impl Plan {
             (None, Some(node)) => {
                 format!("{name} cannot run: {} is not available", self[node].name)
             }
-            (None, None) => format!("{name} cannot run"),
+            (None, None) => match action.node.and_then(|node| self.unmonitored_cause(node)) {
+                Some(cause) => format!("{name} cannot run: {}", cause.text),
+                None => format!("{name} cannot run"),
+            },
         };
         let first =
             reason.and_then(|it| it.strip_prefix("unrunnable ").or(it.strip_prefix("required ")));

@@ -86,11 +86,11 @@ impl Plan {
         Some(Cause { remedy, ..Cause::new("promotion", text).with_resource_origin(self, rsc) })
     }
 
-    /// Whether a colocation is among the causes, and no instance of the clone will be promoted.
+    /// Whether a constraint is among the causes, and no instance of the clone will be promoted.
     pub(super) fn lacks_promotion(&self, rsc: RscIdx, causes: &[Cause]) -> bool {
         self.top_is_promotable(rsc)
             && self.state(self.uber_parent(rsc), false) != Role::Promoted
-            && causes.iter().any(|cause| cause.kind == "colocation")
+            && causes.iter().any(|cause| matches!(cause.kind, "colocation" | "order"))
     }
 
     /// The promotion scores of the instances that will be promoted, or of the other active ones.

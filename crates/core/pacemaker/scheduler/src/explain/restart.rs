@@ -3,7 +3,7 @@
 use pcmk_types::Task;
 use sched_model::digest::DigestComparison;
 use sched_model::reasons::Cause;
-use sched_model::{ActionIdx, NodeIdx, RscFlags, RscIdx};
+use sched_model::{ActionIdx, NodeIdx, Role, RscFlags, RscIdx};
 
 use super::obstacles::task_noun;
 use crate::common::resources::lineage;
@@ -31,6 +31,11 @@ impl Plan {
             found.or_else(|| self.failure_inside(rsc)).or_else(|| self.unfinished_start(rsc, on));
         let found = found.or_else(|| self.has_new_parameters(rsc, on).then(changed));
         let found = found.or_else(|| self.fenced_guest(rsc, on));
+        let has_lost_roles = self[rsc].role >= Role::Unpromoted && !self.top_is_promotable(rsc);
+        let found = found.or_else(|| {
+            let cause = Cause::new("changed", "it is no longer promotable");
+            has_lost_roles.then(|| cause.with_resource_origin(self, rsc))
+        });
         found.or_else(|| self.restarted_host(rsc, on)).unwrap_or_default()
     }
 

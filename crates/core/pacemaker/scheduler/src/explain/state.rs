@@ -18,6 +18,9 @@ impl Plan {
             if guest.is_some_and(|it| self.is_unprobed_guest(it)) {
                 return "has not been probed in its running container".to_owned();
             }
+            if resource.pending_task == Some(Task::Stop) {
+                return "is stopping".to_owned();
+            }
             let state =
                 if self.is_isolated() { "is not active in this partition" } else { "is stopped" };
             return state.to_owned();

@@ -188,8 +188,7 @@ impl Grouper {
                 return Some(draft);
             }
             Event::ConfigChanged { client, .. } if !is_controller(client) => {
-                let description = describe_config_change(event)?;
-                self.add_once(now, Cause::ConfigChanged { description });
+                self.on_config_change(now, describe_config_change(event)?);
             }
             Event::StatusChanged { description } => {
                 // The attribute that an agent has set may arrive after the agent's result.
@@ -236,6 +235,18 @@ impl Grouper {
             _ => {}
         }
         None
+    }
+
+    /// [JOURNAL-6] A new change explains the DC's next transition, so the closed ones stay closed.
+    fn on_config_change(&mut self, now: i64, description: String) {
+        let cause = Cause::ConfigChanged { description };
+        let is_kept = |draft: &usize| {
+            let known = &self.drafts[*draft].cause;
+            *known == cause || !matches!(known, Cause::ConfigChanged { .. })
+        };
+        self.overtaken.1.retain(is_kept);
+        self.completed.retain(is_kept);
+        self.add_once(now, cause);
     }
 
     fn on_idle(&mut self, now: i64) {

@@ -46,6 +46,18 @@ fn with_instance(entry: String) -> Diagnosis {
     cluster(STATEFUL, &history("db", "class='ocf' provider='a' type='a'", &[entry]), "")
 }
 
+fn started(rsc: &str) -> String {
+    history(rsc, "class='lsb' type='a'", &[entry(&format!("{rsc}_last_0"), "start", 1, (0, 0), 0)])
+}
+
+fn far_with_web() -> String {
+    format!(
+        "<node_state id='far' uname='far' remote_node='true' in_ccm='false'><lrm id='far'>\
+         <lrm_resources>{}</lrm_resources></lrm></node_state>",
+        started("web")
+    )
+}
+
 fn about_node(diagnosis: &Diagnosis, name: &str) -> (String, String) {
     let answer = diagnosis.explain(Subject::Node(diagnosis.plan().node_named(name).unwrap()));
     (answer.answer, answer.next_step)
@@ -83,10 +95,6 @@ fn a_remote_node_is_not_online_before_its_connection_has_started() {
 
 #[test]
 fn a_failed_connection_explains_the_restart_of_its_container_after_it_has_stopped() {
-    let started = |rsc: &str| {
-        let start = entry(&format!("{rsc}_last_0"), "start", 1, (0, 0), 0);
-        history(rsc, "class='lsb' type='a'", &[start])
-    };
     let connection = history(
         "far",
         "class='ocf' provider='pacemaker' type='remote' container='vm'",
@@ -95,13 +103,33 @@ fn a_failed_connection_explains_the_restart_of_its_container_after_it_has_stoppe
             entry("far_last_0", "stop", 3, (0, 0), 0),
         ],
     );
-    let guest = format!(
-        "<node_state id='far' uname='far' remote_node='true' in_ccm='false'><lrm id='far'>\
-         <lrm_resources>{}</lrm_resources></lrm></node_state>",
-        started("web")
-    );
-    let diagnosis = cluster(GUEST, &(started("vm") + &connection), &guest);
+    let diagnosis = cluster(GUEST, &(started("vm") + &connection), &far_with_web());
     let answer = diagnosis.explain(Subject::Resource(diagnosis.plan().find("vm").unwrap())).answer;
     assert!(answer.contains("it contains far, which has failed"), "{answer}");
     assert!(about_node(&diagnosis, "far").1.contains("`systole why vm`"));
+}
+
+#[test]
+fn a_resource_on_a_lost_remote_node_is_not_started() {
+    let resources = "<primitive id='far' class='ocf' provider='pacemaker' type='remote'/>\
+        <primitive id='web' class='lsb' type='a'/>";
+    let connection = history(
+        "far",
+        "class='ocf' provider='pacemaker' type='remote'",
+        &[
+            entry("far_last_0", "start", 1, (0, 0), 0),
+            entry("far_last_failure_0", "monitor", 2, (2, 1), 0),
+        ],
+    );
+    let overview = Overview::of(&cluster(resources, &connection, &far_with_web()));
+    assert!(overview.nodes.iter().all(|it| it.name != "far" || it.state != "online"));
+    assert_ne!(overview.resources.iter().find(|it| it.id == "web").unwrap().role, "Started");
+}
+
+#[test]
+fn a_stopped_bundle_has_no_nodes_that_are_down() {
+    let bundle = "<bundle id='b'><podman image='i'/><network control-port='3122'/><meta_attributes \
+        id='m'><nvpair id='r' name='target-role' value='Stopped'/></meta_attributes><primitive \
+        id='web' class='lsb' type='a'/></bundle>";
+    assert_eq!(Overview::of(&cluster(bundle, "", "")).nodes.len(), 1);
 }

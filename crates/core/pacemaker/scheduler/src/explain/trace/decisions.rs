@@ -146,6 +146,7 @@ impl Inquiry<'_> {
                 {
                     self.colocation(rsc, index, cause, &[node]);
                 }
+                None if cause.kind == "order" => self.follow(rsc, cause),
                 _ => self.root(rsc, cause),
             }
         }

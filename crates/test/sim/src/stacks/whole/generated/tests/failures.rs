@@ -68,19 +68,23 @@ fn failures_are_recovered_after_the_year_2038() {
 
 /// [CLAIM-19]
 #[test]
-fn a_promotion_that_fails_after_a_controller_crash_is_recovered() {
+fn a_promotion_that_fails_after_a_controller_crash_has_its_on_fail() {
     let db = || Which::Id("db".into());
     let mut case = case(&[
         Action::FailNext(db(), Verb::Promote, Some(UNKNOWN_ERROR)),
         Action::Edit(Edit::NodeAttribute(Target::Holder(db()), "standby", Some("on"))),
     ]);
-    case.config.resources[2].members[0].duration_ms = 8000;
+    let member = &mut case.config.resources[2].members[0];
+    member.duration_ms = 8000;
+    let options = [("on-fail", "fence".into())].into();
+    member.ops.push(Op { verb: Verb::Promote, interval_s: 0, options });
     let kill = Action::Kill(Target::Acting, "pacemaker-controld");
     case.steps.push(Step(Trigger::DuringVerb(Verb::Promote), kill));
     let mut driver = Driver::new(&case, &case.config, TraceRetention::Hash);
     assert!(driver.run(&case).is_ok(), "{:#?}", driver.story);
-    let is_failure = |it: &&String| it.contains("promote of db") && it.ends_with("returns 1");
-    let later = driver.story.iter().skip_while(|it| !is_failure(it)).skip(1);
-    let mut changes = later.filter(|it| it.contains("mote of db"));
-    assert!(changes.next().is_some_and(|it| it.contains("demote of db")), "{:#?}", driver.story);
+    assert!(
+        driver.story.iter().any(|it| it.contains("requests the fencing")),
+        "{:#?}",
+        driver.story
+    );
 }
