@@ -104,9 +104,7 @@ impl LocalChecker {
         }
         metadata::add(cib, &mut self.metadata);
         let LocalSample { node_id, quorate, mut facts } = self.sample(cib).unwrap_or_default();
-        let uid = nix::unistd::geteuid();
-        let user = nix::unistd::User::from_uid(uid).ok().flatten();
-        facts.unprivileged_user = Some(user.map_or(uid.to_string(), |user| user.name));
+        facts.unprivileged_user = Some(super::questions::user_name());
         let name = node_id.and_then(|id| {
             let nodes = cib.root().child("configuration")?.child("nodes")?;
             nodes.child_with_id("node", &id.to_string())?.attr("uname")

@@ -49,6 +49,12 @@ pub(super) fn require_privilege() -> Result<(), InspectError> {
     is_privileged.then_some(()).ok_or(InspectError::NotPrivileged)
 }
 
+/// The name of the effective user, or its ID if it has none.
+pub(super) fn user_name() -> String {
+    let uid = nix::unistd::geteuid();
+    nix::unistd::User::from_uid(uid).ok().flatten().map_or(uid.to_string(), |user| user.name)
+}
+
 pub(super) fn answer(question: &Question) -> Result<Vec<u8>, InspectError> {
     Ok(match question {
         Question::Decisions { subject, at } => encode(&saved_inputs::search(subject, *at)?),

@@ -11,7 +11,7 @@ use inspect::diagnosis::{Answer, Diagnosis, Overview, Source, Subject, last_fenc
 use pcmk_proto::fencer::HistoryEntry;
 use serde::Serialize;
 
-use super::questions::{Question, require_privilege};
+use super::questions::{Question, require_privilege, user_name};
 use super::saved_inputs::{self, Decision, Decisions, RepeatedStarts};
 use super::{CLIENT_NAME, InspectError, cib, output, peers, times};
 use crate::arguments::Args;
@@ -21,6 +21,8 @@ use crate::arguments::Args;
 const SMALL_CLUSTER: usize = 1000;
 /// How long an answer about the present waits for the fencing history and the other nodes.
 const BRIEF_WAIT: Duration = Duration::from_secs(2);
+const PARTIAL_CIB: &str = "An ACL may hide a part of the CIB from this user, so this answer can be \
+                           wrong. For the whole CIB, run the command as root.";
 const NO_STATUS: &str = "The file has no status, so this answer assumes that all nodes have just \
                          joined. For the present state, save the CIB with `cibadmin --query`.";
 
@@ -134,6 +136,8 @@ impl WhyReport {
     fn add_live(&mut self, timeout: Duration) -> Result<(), InspectError> {
         let sample = membership::sample();
         let cib = cib::live()?;
+        let is_partial =
+            require_privilege().is_err() && !inspect::audit::sees_everything(&cib, &user_name());
         let membership = sample.recv_timeout(BRIEF_WAIT).ok().and_then(Result::ok);
         let mut diagnosis = Diagnosis::live(cib, cib::unpack_options(None), membership)?;
         let size = diagnosis.plan().nodes.len() * diagnosis.plan().resources.len();
@@ -143,6 +147,7 @@ impl WhyReport {
         }
         let history = fencing_history();
         let subjects = self.add_present(&diagnosis, history.as_deref())?;
+        self.warnings.extend(is_partial.then(|| PARTIAL_CIB.to_owned()));
         let history = history.unwrap_or_default();
         if self.subject.is_empty() {
             return Ok(());

@@ -50,6 +50,7 @@ pub use primitives::{AgentDescription, AgentLookup, AgentSpec, agent_name, agent
 pub use report::{FailureImpact, Finding, Report, Severity};
 pub use spelling::similar_name;
 pub(crate) use tickets::AwaitingTicket;
+pub use visibility::sees_everything;
 
 /// Everything that is known about a cluster.
 pub struct Evidence {

@@ -31,7 +31,8 @@ pub(crate) fn restrict(evidence: &Evidence, cib: &Document, report: &mut Report)
     ));
 }
 
-fn sees_everything(cib: &Document, user: &str) -> bool {
+/// Whether the CIB that an unprivileged user has read shows that no ACL hides a part of it.
+pub fn sees_everything(cib: &Document, user: &str) -> bool {
     let properties = || section(cib, "crm_config").flat_map(NodeRef::elements);
     if !properties().any(|it| it.attr("name") == Some("enable-acl") && is_true(it.attr("value"))) {
         // Every DC writes properties, so they are hidden if there are none.
