@@ -342,8 +342,11 @@ pub(crate) fn unavailable(cluster: &Cluster, node: NodeIdx) -> Cause {
     } else if let Some(host) = cluster.guest_host_in_maintenance(node) {
         ("in maintenance with its host", unavailable(cluster, host).remedy)
     } else if details.maintenance && !is_true(cluster.own_attr(node, "maintenance")) {
-        let remedy = format!("Run `systole why {name}` to see why.");
-        ("in maintenance, because its connection is unmanaged", Some(remedy))
+        let state = match details.connection.filter(|it| cluster[*it].running_on.is_empty()) {
+            Some(_) => "disconnected and in maintenance, because its connection is unmanaged",
+            None => "in maintenance, because its connection is unmanaged",
+        };
+        (state, details.connection.and_then(|it| unmanaged(cluster, it).remedy))
     } else if details.maintenance {
         let mut states = cib_status::nodes(cluster.document.root());
         let is_transient = states.find(|it| *it.id() == *details.id).is_some_and(|state| {

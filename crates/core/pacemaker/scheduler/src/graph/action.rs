@@ -113,7 +113,8 @@ impl GraphBuilder<'_> {
         let migrating = self.cluster[connection].container.is_none()
             && self.cluster[connection].partial_target.is_some();
         let task = match action.task {
-            Task::Notify if is_known_to_be_down(self.cluster, connection) => return Some(new_host),
+            // [SCHED-42] The DC would wait for the timeout of an action that cannot arrive.
+            _ if is_known_to_be_down(self.cluster, connection) => return Some(new_host),
             Task::Notify => action.notify_operation(),
             _ => action.task.clone(),
         };

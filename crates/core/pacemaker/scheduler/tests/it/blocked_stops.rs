@@ -229,3 +229,27 @@ fn a_connection_that_cannot_move_keeps_serving_the_other_resources() {
     let router = &plan.graph().synapses[0].actions[0].header.router;
     assert_eq!(router.as_deref(), Some("one"));
 }
+
+/// [SCHED-42]
+#[test]
+fn no_action_is_sent_through_a_lost_host() {
+    let routers = |status| {
+        let small = without_probes(2)
+            .fencing()
+            .resource("<primitive id='fence' class='stonith' type='fence_dummy'/>")
+            .resource(FAR)
+            .primitive("db", &[("target-role", "Stopped")], "")
+            .state(1, LOST)
+            .history(1, connection("far", "start", 0))
+            .status(&format!(
+                "<node_state id='far' uname='far' remote_node='true' in_ccm='true'><lrm id='far'>\
+                 <lrm_resources>{}</lrm_resources></lrm></node_state>{status}",
+                entry("db", "start", 0)
+            ));
+        let plan = small.plan();
+        let headers = plan.graph().synapses.iter().map(|it| &it.actions[0].header);
+        let stops = headers.filter(|it| &*it.key == "db_stop_0");
+        Vec::from_iter(stops.filter_map(|it| it.router.as_deref().map(str::to_owned)))
+    };
+    assert_eq!([routers(""), routers(PLANNED)], [["two"], ["one"]]);
+}

@@ -133,3 +133,16 @@ fn a_stopped_bundle_has_no_nodes_that_are_down() {
         id='web' class='lsb' type='a'/></bundle>";
     assert_eq!(Overview::of(&cluster(bundle, "", "")).nodes.len(), 1);
 }
+
+#[test]
+fn a_remote_node_in_maintenance_is_reported_as_disconnected() {
+    let remote = "<primitive id='far' class='ocf' provider='pacemaker' type='remote'>\
+        <meta_attributes id='m'><nvpair id='p' name='maintenance' value='true'/></meta_attributes>\
+        </primitive>";
+    let state = far_with_web().replace("in_ccm='false'", "in_ccm='true' node_in_maintenance='1'");
+    let probe = [entry("far_last_0", "monitor", 1, (0, 7), 7)];
+    let connection = history("far", "class='ocf' provider='pacemaker' type='remote'", &probe);
+    let (answer, next_step) = about_node(&cluster(remote, &connection, &state), "far");
+    assert!(answer.contains("disconnected and in maintenance"), "{answer}");
+    assert!(next_step.contains("crm_resource"), "{next_step}");
+}
