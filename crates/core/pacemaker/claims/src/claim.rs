@@ -31,6 +31,8 @@ pub enum State {
         action: Task,
         /// The action's timeout while it is running, and 0 once it has ended.
         timeout_ms: u32,
+        /// Whether the action has `on-fail=ignore`.
+        is_ignored: bool,
     },
     /// An administrator has cleaned up or refreshed the resource, and so vouches for its probe.
     Refreshed,

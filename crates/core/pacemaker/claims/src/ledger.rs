@@ -83,8 +83,7 @@ impl Ledger {
             self.claim(call);
         }
         let Some(claim) = self.claims.get_mut(call.rsc) else { return };
-        claim.state =
-            State::Unfinished { action: call.action.clone(), timeout_ms: call.timeout_ms };
+        claim.state = call.unfinished(call.timeout_ms);
         claim.migration = call.migration();
         if *call.action == Task::Promote {
             claim.role = Role::Promoted;
@@ -136,7 +135,8 @@ impl Ledger {
             Task::Start | Task::Promote | Task::MigrateFrom => self.on_activation(call, outcome),
             Task::Stop | Task::Demote | Task::MigrateTo => {
                 let Some(claim) = self.claims.get_mut(call.rsc) else { return };
-                claim.state = if outcome.is_success() { State::Settled } else { call.unfinished() };
+                claim.state =
+                    if outcome.is_success() { State::Settled } else { call.unfinished(0) };
                 if *call.action == Task::Demote && outcome.is_success() {
                     claim.role = Role::Started;
                 }
@@ -213,7 +213,7 @@ impl Ledger {
                 ocf::INVALID_PARAM | ocf::NOT_INSTALLED | ocf::NOT_CONFIGURED
             );
         let is_settled = outcome.is_success() || is_rejected;
-        claim.state = if is_settled { State::Settled } else { call.unfinished() };
+        claim.state = if is_settled { State::Settled } else { call.unfinished(0) };
         if *call.action == Task::Promote {
             claim.role = Role::Promoted;
         }
@@ -282,8 +282,9 @@ impl Call<'_> {
         self.parameters.iter().filter(|(name, _)| !name.contains(META)).cloned().collect()
     }
 
-    fn unfinished(&self) -> State {
-        State::Unfinished { action: self.action.clone(), timeout_ms: 0 }
+    fn unfinished(&self, timeout_ms: u32) -> State {
+        let (action, is_ignored) = (self.action.clone(), self.ignores_failure());
+        State::Unfinished { action, timeout_ms, is_ignored }
     }
 
     fn migration(&self) -> Option<Migration> {
@@ -317,11 +318,14 @@ impl Call<'_> {
         }
     }
 
+    fn ignores_failure(&self) -> bool {
+        self.meta("on_fail").is_some_and(|it| it.eq_ignore_ascii_case("ignore"))
+    }
+
     /// Whether a stop counts as successful. With `on-fail=ignore`, every stop does.
     fn has_stopped(&self, outcome: Outcome) -> bool {
-        let is_ignored = self.meta("on_fail").is_some_and(|it| it.eq_ignore_ascii_case("ignore"));
         outcome.is_success()
-            || is_ignored
+            || self.ignores_failure()
             || mutant::active("CLAIM-2/remove")
             || mutant::active("CLAIM-2/weaken") && outcome.status == ExecStatus::Timeout
     }

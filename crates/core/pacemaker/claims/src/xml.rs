@@ -30,10 +30,13 @@ pub fn write(text: &mut XmlBuilder, element: NodeId, rsc: &str, claim: &Claim) {
     match state {
         State::Settled => set("state", "settled"),
         State::Refreshed => set("state", "refreshed"),
-        State::Unfinished { action, timeout_ms } => {
+        State::Unfinished { action, timeout_ms, is_ignored } => {
             set("state", "unfinished");
             set("operation", action.as_str());
             set("timeout", &timeout_ms.to_string());
+            if *is_ignored {
+                set("on-fail", "ignore");
+            }
         }
     }
     if let Some(Migration { source, target, began_s }) = migration {
@@ -62,6 +65,7 @@ pub fn read(element: NodeRef<'_>) -> Option<(String, Claim)> {
         _ => State::Unfinished {
             action: data.attr("operation").unwrap_or("action").into(),
             timeout_ms: data.milliseconds("timeout"),
+            is_ignored: data.attr("on-fail") == Some("ignore"),
         },
     };
     let ends = data.owned_attr("migrate_source").zip(data.owned_attr("migrate_target"));
@@ -130,7 +134,7 @@ mod tests {
             agent: Agent { class: "ocf".into(), provider: Some("p".into()), name: "db".into() },
             parameters: [("1st".into(), "<".repeat(size)), ("port".into(), "1".into())].into(),
             role: Role::Promoted,
-            state: State::Unfinished { action: "stop".into(), timeout_ms: 9 },
+            state: State::Unfinished { action: "stop".into(), timeout_ms: 9, is_ignored: false },
             migration: Some(Migration { source: "a".into(), target: "b".into(), began_s: 7 }),
             awaited_notifications: [("promote".into(), "n1 n2".into())].into(),
             peers: ["n1".into(), "n2".into()].into(),
@@ -141,6 +145,8 @@ mod tests {
     fn a_large_ledger_arrives_whole_in_several_pages() {
         let mut sent = Ledger::default();
         (0..100).for_each(|number| sent.restore(format!("r{number}"), claim(2000)));
+        let state = State::Unfinished { action: "start".into(), timeout_ms: 0, is_ignored: true };
+        sent.restore("ignored".into(), Claim { state, ..claim(1) });
         ["r7", "s"].into_iter().for_each(|rsc| sent.expect_arrival(rsc.to_owned(), claim(1)));
         let (mut received, mut after, mut pages) = (Ledger::default(), Some(String::new()), 0);
         while let Some(cursor) = after {

@@ -144,7 +144,13 @@ impl Results<'_> {
             if !self.transition.note_unexpected_failure(key) {
                 return;
             }
-            let counting = if number == EXTERNAL { Counting::External } else { Counting::Normal };
+            let is_ignored =
+                !Entry(entry).is_recurring() && Entry(entry).on_fail() == Some("ignore");
+            let counting = match number {
+                EXTERNAL => Counting::External,
+                _ if is_ignored => Counting::Ignored,
+                _ => Counting::Normal,
+            };
             self.count_failure(&result, counting);
             self.log_failure(&label, &result, target_rc, &format!(" event='{description}'"));
         } else {

@@ -138,11 +138,28 @@ impl LocalResources {
         }
     }
 
+    /// [CLAIM-20] The claim that a probe verifies, if its last action has ended without success and
+    /// the history has no result of it.
+    pub(crate) fn lost_failure(&self, probe: &Op) -> Option<Claim> {
+        let is_unreported = probe.is_probe()
+            && self.is_unverified(&probe.rsc)
+            && self.deferred_results.iter().all(|it| it.op.rsc != probe.rsc);
+        let has_failed = |claim: &&Claim| match &claim.state {
+            State::Unfinished { action, timeout_ms: 0, is_ignored: false } => {
+                !action.is_migration()
+            }
+            _ => false,
+        };
+        self.claims.get(&probe.rsc).filter(|_| is_unreported).filter(has_failed).cloned()
+    }
+
     /// [CLAIM-3] Turns "not running" into a failure if an action was left unfinished, so that any
-    /// DC stops the resource before it starts it elsewhere.
-    pub(crate) fn distrust_probe(&self, probe: &mut Op) {
+    /// DC stops the resource before it starts it elsewhere. After a lost failure, it also does so if
+    /// the probe has found the service.
+    pub(crate) fn distrust_probe(&self, probe: &mut Op, lost_failure: Option<Claim>) {
         let claim = self.claims.get(&probe.rsc).filter(|_| found_nothing(probe));
-        let (cause, role) = match claim {
+        let lost = lost_failure.as_ref().filter(|_| found_service(probe));
+        let (cause, role) = match claim.or(lost) {
             Some(Claim { state: State::Unfinished { action, .. }, role, .. }) => {
                 (format!("An earlier {} did not complete", action.as_str()), role)
             }
@@ -151,7 +168,12 @@ impl LocalResources {
             }
             _ => return,
         };
-        let exit = if *role == Role::Promoted { ocf::FAILED_PROMOTED } else { ocf::UNKNOWN_ERROR };
+        let found_role = outcome(probe).and_then(claims::Outcome::found_role);
+        let exit = if *role == Role::Promoted || found_role == Some(Role::Promoted) {
+            ocf::FAILED_PROMOTED
+        } else {
+            ocf::UNKNOWN_ERROR
+        };
         let reason = format!("{cause}, so the resource must be stopped");
         probe.set_result(exit, ExecStatus::Done, Some(&reason));
     }

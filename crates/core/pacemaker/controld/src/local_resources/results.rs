@@ -32,6 +32,7 @@ impl LocalResources {
         agent: Option<Agent>,
         active: Option<ActiveOp>,
     ) {
+        let lost_failure = self.lost_failure(&op);
         let requested = || {
             Some(active.as_ref().or(self.active.get(&(op.rsc.clone(), op.call_id)))?.agent.clone())
         };
@@ -45,7 +46,7 @@ impl LocalResources {
             return;
         }
         self.conclude_probe(&mut op);
-        self.distrust_probe(&mut op);
+        self.distrust_probe(&mut op, lost_failure);
         self.translate_status(&mut op);
         self.discard_outdated_probe(&mut op);
         self.note_failure(&op);

@@ -2,11 +2,12 @@
 
 use agents::standard::Outcome;
 use pcmk_proto::executor::CallOptions;
-use pcmk_types::{ExecStatus, Task};
+use pcmk_types::{ExecStatus, Task, ocf};
 use sansio::edge::{Conn, Output};
 use sansio::{Now, mutant};
 
 use super::errno::EOPNOTSUPP;
+use super::op::Op;
 use super::{ChildOwner, Executor, OpId, Timer};
 
 impl Executor {
@@ -73,6 +74,35 @@ impl Executor {
         self.abandon_fencer_wait(now, id);
         self.abandon_fencer_call(now, id);
         // A call to systemd cannot be withdrawn, so the action waits for its reply.
+    }
+
+    /// [CLAIM-19] Cancels the queued repetitions of an action that has failed. A new DC has requested
+    /// them before it knew of the failure, and their success would hide it.
+    pub(super) fn cancel_repetitions(&mut self, now: Now, failed: &Op) {
+        let is_success =
+            failed.outcome.status == ExecStatus::Done && failed.outcome.exit == ocf::OK;
+        let is_change = matches!(failed.action, Task::Start | Task::Promote | Task::Demote)
+            || failed.action.is_reload()
+            || failed.action.is_migration();
+        let Some(rsc) = self.resources.get_mut(&failed.rsc) else { return };
+        if is_success || failed.cancelled || !is_change {
+            return;
+        }
+        // Only a transition's actions have user data.
+        let is_repetition = |id: &OpId| {
+            self.ops
+                .get(id)
+                .is_some_and(|op| op.matches(&failed.action, 0) && op.user_data.is_some())
+        };
+        let repetitions;
+        (repetitions, rsc.pending) = rsc.pending.iter().partition(|id| is_repetition(id));
+        for id in repetitions {
+            if let Some(op) = self.ops.get_mut(&id) {
+                // An upstream DC would take the exit status 0 for a success.
+                op.last_notified = failed.last_notified;
+            }
+            self.cancel_op(now, id);
+        }
     }
 
     /// Cancels the recurring actions of a resource: those of `client`, or with `None` all of them.

@@ -369,6 +369,7 @@ impl Executor {
             self.record_change(now, &mut op);
         }
         self.notify_result(now, &mut op, deleted);
+        self.cancel_repetitions(now, &op);
         if repeats {
             op.has_run = true;
             (op.started_at, op.queued_at, op.started_wall_s, op.pid) = (None, None, 0, 0);

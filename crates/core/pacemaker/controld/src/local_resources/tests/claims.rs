@@ -300,3 +300,33 @@ fn a_queued_probe_does_not_replace_the_failure_of_an_inherited_action() {
         assert!(!history.contains("operation=\"monitor\""), "{history}");
     }
 }
+
+/// [CLAIM-20]
+#[test]
+fn a_probe_that_finds_the_service_does_not_hide_a_failure_that_no_controller_has_seen() {
+    for (policy, result) in [("restart", "0:9"), ("ignore", "0:0")] {
+        let mut bench = Bench::new().running();
+        bench.execute("promote", &format!("port='80' CRM_meta_on_fail='{policy}'"));
+        bench.exit_agent(1);
+        bench.restart_controller();
+        bench.execute("monitor", "probe port='80' CRM_meta_op_target_rc='8'");
+        bench.complete_metadata(AGENT);
+        bench.exit_agent(0);
+        let (outputs, entry) = (bench.outputs(), format!("web_last_0 monitor {result}"));
+        assert!(outputs.iter().any(|line| line.contains(&entry)), "{outputs:?}");
+    }
+}
+
+/// [CLAIM-19]
+#[test]
+fn a_repeated_start_runs_only_if_the_first_one_has_succeeded() {
+    for (exit, agents) in [(0, 1), (1, 0)] {
+        let mut bench = Bench::new();
+        bench.execute("start", "port='80'");
+        bench.execute("start", "port='80'");
+        bench.complete_metadata(AGENT);
+        bench.exit_agent(exit);
+        assert_eq!(bench.agents.len(), agents);
+        assert_eq!(bench.resources.pending_actions(), agents);
+    }
+}

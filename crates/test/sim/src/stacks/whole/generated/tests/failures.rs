@@ -88,3 +88,19 @@ fn a_promotion_that_fails_after_a_controller_crash_has_its_on_fail() {
         driver.story
     );
 }
+
+/// [CLAIM-19]
+#[test]
+fn a_new_dc_does_not_repeat_a_promotion_after_its_failure() {
+    let mut case = case(&[
+        Action::FailNext(Which::Id("db".into()), Verb::Promote, Some(UNKNOWN_ERROR)),
+        Action::Edit(Edit::NodeAttribute(Target::Dc, "standby", Some("on"))),
+    ]);
+    case.config.resources[2].members[0].duration_ms = 15_000;
+    case.steps.push(Step(Trigger::DuringVerb(Verb::Promote), Action::PowerOff(Target::Dc)));
+    let mut driver = Driver::new(&case, &case.config, TraceRetention::Hash);
+    assert!(driver.run(&case).is_ok(), "{:#?}", driver.story);
+    let later = driver.story.iter().skip_while(|it| !it.ends_with("returns 1")).skip(1);
+    let mut changes = later.filter(|it| it.contains("mote of db"));
+    assert!(changes.next().is_some_and(|it| it.contains("demote of db")), "{:#?}", driver.story);
+}
