@@ -121,8 +121,7 @@ impl LocalResources {
 
     /// [CLAIM-19] Marks the actions that were waiting behind one that has just failed.
     pub(crate) fn note_failure(&mut self, op: &Op) {
-        let is_change = op.interval_ms == 0 && !op.is_probe() && !op.action.is_migration();
-        if !is_change || !op.has_failed() || !op.is_recorded() || op.is_deleted {
+        if !is_failed_change(op) {
             return;
         }
         let all = self.active.values_mut().chain(self.link.unconfirmed_mut());
@@ -132,8 +131,20 @@ impl LocalResources {
     /// [CLAIM-19] Cancels a probe whose result would replace a failure that the DC did not know of
     /// when it requested the probe.
     pub(crate) fn discard_outdated_probe(&self, probe: &mut Op) {
-        let active = self.active.get(&(probe.rsc.clone(), probe.call_id));
-        if probe.is_probe() && probe.has_failed() && active.is_some_and(|it| it.follows_failure) {
+        if !probe.is_probe() || !probe.has_failed() {
+            return;
+        }
+        let follows_failure = match self.active.get(&(probe.rsc.clone(), probe.call_id)) {
+            Some(active) => active.follows_failure,
+            // An earlier controller has requested the probe, before any result that this one has.
+            None => {
+                let deferred = self.deferred_results.iter().map(|it| &it.op);
+                let mut results =
+                    deferred.filter(|it| it.rsc == probe.rsc).chain(self.last_result(&probe.rsc));
+                probe.status == Some(ExecStatus::Done) && results.any(is_failed_change)
+            }
+        };
+        if follows_failure {
             probe.set_result(probe.exit, ExecStatus::Cancelled, None);
         }
     }
@@ -156,9 +167,9 @@ impl LocalResources {
     /// [CLAIM-3] Turns "not running" into a failure if an action was left unfinished, so that any
     /// DC stops the resource before it starts it elsewhere. After a lost failure, it also does so if
     /// the probe has found the service.
-    pub(crate) fn distrust_probe(&self, probe: &mut Op, lost_failure: Option<Claim>) {
+    pub(crate) fn distrust_probe(&self, probe: &mut Op, lost_failure: Option<&Claim>) {
         let claim = self.claims.get(&probe.rsc).filter(|_| found_nothing(probe));
-        let lost = lost_failure.as_ref().filter(|_| found_service(probe));
+        let lost = lost_failure.filter(|_| found_service(probe));
         let (cause, role) = match claim.or(lost) {
             Some(Claim { state: State::Unfinished { action, .. }, role, .. }) => {
                 (format!("An earlier {} did not complete", action.as_str()), role)
@@ -177,6 +188,12 @@ impl LocalResources {
         let reason = format!("{cause}, so the resource must be stopped");
         probe.set_result(exit, ExecStatus::Done, Some(&reason));
     }
+}
+
+/// Whether a result is the recorded failure of a start, stop, promotion, demotion or reload.
+fn is_failed_change(op: &Op) -> bool {
+    let is_change = op.interval_ms == 0 && !op.is_probe() && !op.action.is_migration();
+    is_change && op.has_failed() && op.is_recorded() && !op.is_deleted
 }
 
 fn found_service(probe: &Op) -> bool {

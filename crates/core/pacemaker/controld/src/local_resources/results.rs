@@ -46,7 +46,7 @@ impl LocalResources {
             return;
         }
         self.conclude_probe(&mut op);
-        self.distrust_probe(&mut op, lost_failure);
+        self.distrust_probe(&mut op, lost_failure.as_ref());
         self.translate_status(&mut op);
         self.discard_outdated_probe(&mut op);
         self.note_failure(&op);

@@ -69,8 +69,8 @@ fn acls_hosts_and_frozen_daemons() {
     assert!(!cluster.output(&everything).contains("web"));
     cluster.until(&get("/api/status"), r#""current":true"#);
     assert!(!cluster.output(&everything).contains("web"));
-    let as_viewer = "setpriv --reuid nobody --regid haclient --clear-groups systole why db";
-    cluster.shows(as_viewer, &["db is running", "Warning: An ACL may hide a part of the CIB"]);
+    let why_as_nobody = "setpriv --reuid nobody --regid haclient --clear-groups systole why db";
+    cluster.shows(why_as_nobody, &["db is running", "Warning: An ACL may hide a part of the CIB"]);
     assert!(!cluster.output("systole why db").contains("ACL"));
 
     cluster.lab.request(&["kill", "2"]).unwrap();

@@ -223,7 +223,7 @@ impl<'a> Gate<'a> {
             None => {
                 hold.held == Held::Fencing
                     && *task == Task::Stonith
-                    && hold.node() == Some(&target(action))
+                    && hold.node() == Some(target(action))
             }
         })
     }

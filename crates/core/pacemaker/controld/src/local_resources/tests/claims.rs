@@ -284,12 +284,15 @@ fn a_post_stop_withdraws_what_a_previous_host_has_reported_of_a_peer() {
 /// [CLAIM-19]
 #[test]
 fn a_queued_probe_does_not_replace_the_failure_of_an_inherited_action() {
-    for found in [0, 1, 7] {
+    for (found, restarts_again) in [(0, false), (1, false), (7, false), (0, true)] {
         let mut bench = Bench::new().running();
         bench.execute("promote", "port='80' root='/a' key='secret'");
         bench.restart_controller();
         bench.execute("monitor", "probe port='80' root='/a' key='secret'");
         bench.complete_metadata(AGENT);
+        if restarts_again {
+            bench.restart_controller();
+        }
         assert_eq!(bench.exit_agent(1), "web promote");
         bench.complete_metadata(AGENT);
         bench.outputs();
