@@ -1,9 +1,10 @@
 //! The placement of resources before and after a plan's transition.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use pcmk_types::Task;
+use pcmk_types::key::clone_strip;
 use sched_model::history::NodeState;
 use sched_model::{ActionFlags, Cluster, NodeIdx, Role, RscFlags, RscIdx};
 
@@ -19,9 +20,17 @@ pub(super) fn has_same_nodes(one: &Layout, other: &Layout) -> bool {
 
 /// Whether `one` has at least as many active and promoted instances of each resource as `other`.
 pub(super) fn runs_as_much(one: &Layout, other: &Layout) -> bool {
-    one.iter().all(|(id, it)| {
-        it.nodes.len() >= other[id].nodes.len() && it.promoted.len() >= other[id].promoted.len()
-    })
+    // A switchover gives the role to another instance of a unique clone.
+    let promotions = |layout: &Layout| {
+        let mut counts = BTreeMap::<String, usize>::new();
+        for (id, placement) in layout.iter().filter(|(_, it)| !it.promoted.is_empty()) {
+            *counts.entry(clone_strip(id).to_owned()).or_default() += placement.promoted.len();
+        }
+        counts
+    };
+    let own = promotions(one);
+    one.iter().all(|(id, it)| it.nodes.len() >= other[id].nodes.len())
+        && promotions(other).iter().all(|(id, count)| own.get(id) >= Some(count))
 }
 
 /// The number of resources that lose an instance or a promotion on the way from `from` to `to`.

@@ -26,9 +26,14 @@ pub(super) fn plan(cluster: &Cluster, log_options: ScoreLogOptions) -> Plan {
     };
     let stopped = first.placed_on(cluster, staying, |rsc| cluster[rsc].role);
     let resumed = revision::plan(&stopped, ScoreLogOptions::default(), Exclusions::default());
-    let (mut kept, after_abort) = (first.layout_before(cluster), resumed.outcome());
+    // Without those scores, the next plan can stop further resources. Each step leaves fewer active.
+    let unscored = first.without_scores_of_stopped(&stopped);
+    let unscored = unscored.map(|cluster| plan(&cluster, ScoreLogOptions::default()));
+    let after_abort = Vec::from_iter(unscored.iter().chain([&resumed]).map(Plan::outcome));
+    let mut kept = first.layout_before(cluster);
     let id = |rsc: &RscIdx| layout_id(&first, *rsc);
-    instances.retain(|rsc| kept[id(rsc)].promoted == after_abort[id(rsc)].promoted);
+    instances
+        .retain(|rsc| after_abort.iter().any(|it| it[id(rsc)].promoted == kept[id(rsc)].promoted));
     kept.retain(|key, _| instances.iter().any(|rsc| id(rsc) == key));
     if instances.is_empty() {
         return first;
@@ -55,6 +60,24 @@ impl Plan {
                 && resource.assigned_node().is_some_and(|node| resource.running_on == [node])
         });
         found
+    }
+
+    /// A copy of `cluster` without the promotion scores of the instances that this plan stops,
+    /// because most agents delete them. `None` if there are no such scores.
+    fn without_scores_of_stopped(&self, cluster: &Cluster) -> Option<Cluster> {
+        let mut scores = Vec::new();
+        for rsc in primitives(self).into_iter().filter(|it| self.top_is_promotable(*it)) {
+            let name = format!("master-{}", layout_id(self, rsc));
+            let stopped =
+                self[rsc].running_on.iter().filter(|it| self.executes(rsc, &Task::Stop, **it));
+            let scored = stopped.filter(|node| cluster[**node].attrs.contains_key(&*name));
+            scores.extend(scored.map(|node| (*node, name.clone())));
+        }
+        let mut copy = (!scores.is_empty()).then(|| cluster.clone())?;
+        for (node, name) in scores {
+            copy[node].attrs.remove(&*name);
+        }
+        Some(copy)
     }
 
     /// A sticky dependent of an instance's clone that this plan stops on another node.
