@@ -26,7 +26,7 @@ pub(super) fn plan(cluster: &Cluster, log_options: ScoreLogOptions) -> Plan {
     };
     let stopped = first.placed_on(cluster, staying, |rsc| cluster[rsc].role);
     let resumed = revision::plan(&stopped, ScoreLogOptions::default(), Exclusions::default());
-    // Without those scores, the next plan can stop further resources. Each step leaves fewer active.
+    // The next plan can stop further resources. The recursion ends, because each step stops some.
     let unscored = first.without_scores_of_stopped(&stopped);
     let unscored = unscored.map(|cluster| plan(&cluster, ScoreLogOptions::default()));
     let after_abort = Vec::from_iter(unscored.iter().chain([&resumed]).map(Plan::outcome));

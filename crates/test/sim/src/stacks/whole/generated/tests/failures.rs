@@ -104,3 +104,23 @@ fn a_new_dc_does_not_repeat_a_promotion_after_its_failure() {
     let mut changes = later.filter(|it| it.contains("mote of db"));
     assert!(changes.next().is_some_and(|it| it.contains("demote of db")), "{:#?}", driver.story);
 }
+
+#[test]
+fn an_ignored_start_failure_has_no_fail_count_after_its_transition_has_ended() {
+    let a = || Which::Id("a".into());
+    let mut case = case(&[
+        Action::FailNext(a(), Verb::Start, Some(UNKNOWN_ERROR)),
+        Action::Edit(Edit::Locate(a(), Target::Node(Node(3)), Role::Started, 500)),
+    ]);
+    let member = &mut case.config.resources[0].members[0];
+    member.duration_ms = 8000;
+    let options = [("on-fail", "ignore".into())].into();
+    member.ops.push(Op { verb: Verb::Start, interval_s: 0, options });
+    let kill = Action::Kill(Target::Acting, "pacemaker-controld");
+    case.steps.push(Step(Trigger::DuringVerb(Verb::Start), kill));
+    let mut driver = Driver::new(&case, &case.config, TraceRetention::Hash);
+    assert!(driver.run(&case).is_ok(), "{:#?}", driver.story);
+    let status = Status::on(&driver.world, Node(3)).expect("a CIB");
+    assert!(status.attribute(Node(3), "last-failure-a#start_0").is_some(), "{:#?}", driver.story);
+    assert_eq!(status.attribute(Node(3), "fail-count-a#start_0"), None);
+}
