@@ -13,7 +13,7 @@ use crate::{History, NodeState, Record, Times};
 
 /// In a scheduler input: the real time of an entry whose `last-rc-change` was advanced.
 pub const RECORDED_TIME: &str = "recorded-rc-change";
-/// [CLAIM-17] On a failed stop: whether the instance may still be promoted.
+/// [CLAIM-17] On a failure that [`hides_role`]: whether the instance may still be promoted.
 pub const MAY_BE_PROMOTED: &str = "may-be-promoted";
 /// [SCHED-131] On a failure with `on-fail=ignore` or `block`: `CALL-ID:POLICY`.
 pub const ON_FAIL: &str = "failed-with";
@@ -36,16 +36,27 @@ pub struct ClaimEntry {
     pub is_refreshed: bool,
 }
 
+/// [CLAIM-17] Whether the entry of a non-recurring action replaces that of a promotion without
+/// showing the instance's role. A failed reload is recorded as a start or a probe.
+pub fn hides_role(task: &Task, rc: i32) -> bool {
+    let shows_state = [ocf::OK, ocf::NOT_RUNNING, ocf::PROMOTED];
+    match task {
+        Task::Start | Task::Stop => rc != ocf::OK,
+        Task::Monitor => !shows_state.contains(&ocf::without_degradation(rc)),
+        _ => false,
+    }
+}
+
 impl<'a> Entry<'a> {
     /// The element's name.
     pub const ELEMENT: &'static str = "lrm_rsc_op";
 
-    /// [CLAIM-17] Whether this is the failed stop of an instance that was not demoted. An update
-    /// keeps the attribute, so it is valid only for a failure.
-    pub fn is_stop_without_demotion(self) -> bool {
-        self.task() == Task::Stop
-            && !self.is_pending()
-            && self.rc() != Some(ocf::OK)
+    /// [CLAIM-17] Whether this is a failure of an instance that was not demoted. An update keeps
+    /// the attribute, so it is valid only for the results that are written with it.
+    pub fn has_failed_while_promoted(self) -> bool {
+        !self.is_pending()
+            && !self.is_recurring()
+            && self.rc().is_some_and(|rc| hides_role(&self.task(), rc))
             && self.0.attr(MAY_BE_PROMOTED) == Some("true")
     }
 

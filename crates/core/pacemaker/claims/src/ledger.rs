@@ -139,6 +139,8 @@ impl Ledger {
                     if outcome.is_success() { State::Settled } else { call.unfinished(0) };
                 if *call.action == Task::Demote && outcome.is_success() {
                     claim.role = Role::Started;
+                } else if outcome.found_role() == Some(Role::Promoted) {
+                    claim.role = Role::Promoted;
                 }
             }
             Task::Reload | Task::ReloadAgent if outcome.is_success() => {

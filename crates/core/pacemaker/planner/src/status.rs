@@ -100,8 +100,7 @@ pub fn may_be_promoted(history: History<'_>) -> bool {
     history.last().is_some_and(|entry| match (entry.task(), entry.rc()) {
         (Task::Promote, _) | (_, Some(ocf::PROMOTED | ocf::FAILED_PROMOTED)) => true,
         (Task::Demote, rc) => rc != Some(ocf::OK),
-        (Task::Stop, _) => entry.is_stop_without_demotion(),
-        _ => entry.claim().is_some_and(|claim| claim.is_promoted),
+        _ => entry.has_failed_while_promoted() || entry.claim().is_some_and(|it| it.is_promoted),
     })
 }
 

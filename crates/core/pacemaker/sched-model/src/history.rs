@@ -167,9 +167,9 @@ impl HistoryEntry {
         history.is_some_and(|history| !cib_status::History(history).entries().any(supersedes))
     }
 
-    /// [CLAIM-17] Whether this is the failed stop of an instance that may still be promoted.
-    pub(crate) fn is_stop_without_demotion(&self) -> bool {
-        cib_status::Entry(self.element.get()).is_stop_without_demotion()
+    /// [CLAIM-17] Whether this is a failure of an instance that may still be promoted.
+    pub(crate) fn has_failed_while_promoted(&self) -> bool {
+        cib_status::Entry(self.element.get()).has_failed_while_promoted()
     }
 
     /// [CLAIM-17] Whether this is the failed stop of an instance that is known not to be promoted.

@@ -143,9 +143,9 @@ impl EntryWriter<'_> {
             digest: Some(&escaped_operation_digest(all, self.escaping(op))),
         };
         let entry = record.write(xml.document_mut(), history);
-        // [CLAIM-17] A failed stop replaces the entries of the promotion and of a failed demotion.
         let is_of_promotable = op.meta("promoted_max").is_some();
-        if *task == Task::Stop && is_of_promotable && op.status.is_some() && op.exit != ocf::OK {
+        let is_result = op.status.is_some() && op.interval_ms == 0;
+        if is_of_promotable && is_result && cib_status::hides_role(task, op.exit) {
             xml.set_on(entry, MAY_BE_PROMOTED, &self.is_promoted.to_string());
         }
         // [SCHED-131] The setting is lost if its operation or resource is deleted.

@@ -192,4 +192,14 @@ impl Cluster {
         cause.remedy = cause.remedy.take().filter(|_| failed.is_some());
         ledger.fencing.entry(node).or_default().push(Arc::new(cause));
     }
+
+    /// Records that a guest is fenced because its container has failed. The cause is derived,
+    /// because any other fencing of the guest marks the container as failed too.
+    pub fn record_container_failure(&mut self, guest: NodeIdx) {
+        self.record_fencing_cause(guest, None, "container failed");
+        let causes = self.reasons.as_mut().and_then(|ledger| ledger.fencing.get_mut(&guest));
+        if let Some(cause) = causes.and_then(|causes| causes.last_mut()) {
+            Arc::make_mut(cause).is_derived = true;
+        }
+    }
 }

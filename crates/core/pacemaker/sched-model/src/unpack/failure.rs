@@ -102,11 +102,21 @@ impl Cluster {
         self.verdict.is_planned && !others.is_empty() && others.iter().all(is_failed_probe)
     }
 
-    /// [CLAIM-17] Whether an instance that a failed stop has blocked counts for `promoted-max`.
-    fn stays_promoted(&self, stop: &RecordedOp) -> bool {
-        self.histories[stop.entry].is_stop_without_demotion()
+    /// [CLAIM-17] Whether an instance counts for `promoted-max` after this failure.
+    fn stays_promoted(&self, failure: &RecordedOp) -> bool {
+        self.histories[failure.entry].has_failed_while_promoted()
             && !mutant::active("CLAIM-17/remove")
             && !(mutant::active("CLAIM-17/weaken") && self.options.fencing_enabled)
+    }
+
+    /// [CLAIM-17] Restores the promoted role, if the last action is a failed reload or probe whose
+    /// entry has replaced that of the promotion.
+    pub(super) fn keep_promoted_role(&mut self, op: &RecordedOp) {
+        let is_last = !self.histories[op.entry].is_last_failure;
+        let is_active = self[op.rsc].role > Role::Stopped && self.top_is_promotable(op.rsc);
+        if op.task != Task::Stop && is_last && is_active && self.stays_promoted(op) {
+            self[op.rsc].role = Role::Promoted;
+        }
     }
 
     fn log_unexpected_result(&self, op: &RecordedOp) {

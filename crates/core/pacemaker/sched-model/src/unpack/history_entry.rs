@@ -112,6 +112,7 @@ impl Cluster {
                 }
             }
         }
+        self.keep_promoted_role(&op);
     }
 
     /// [SCHED-135] Whether a monitor has succeeded before another found the unmanaged service stopped.

@@ -176,7 +176,7 @@ impl RemoteOrderer<'_> {
         node: NodeIdx,
     ) {
         if self.cluster[container].is(RscFlags::FAILED) {
-            self.cluster.fence_node(node, "container failed", false);
+            self.cluster.record_container_failure(node);
         }
         let failed = self.cluster[container].is(RscFlags::FAILED);
         let connection = &self.cluster[remote];

@@ -71,7 +71,8 @@ impl FenceReport {
     /// Explains the fencing or unfencing.
     pub fn summary(&self) -> Summary {
         let (node, task) = (&self.node, &self.task);
-        let mut texts = distinct(self.causes.iter().map(|cause| cause.text.clone())).into_iter();
+        let stated = self.causes.iter().enumerate().filter(|(at, it)| *at == 0 || !it.is_derived);
+        let mut texts = distinct(stated.map(|(_, cause)| cause.text.clone())).into_iter();
         let reason = texts.next().unwrap_or_default();
         if task == "on" {
             // The causes are those of fencing the node, which may be scheduled as well.
@@ -89,8 +90,7 @@ impl FenceReport {
         }
         let remedy = self.causes.iter().find_map(|cause| cause.remedy.clone());
         let (mut details, mut active) = (Vec::new(), Vec::new());
-        // The fencing of a guest marks its container as failed, which is no further cause.
-        for text in texts.filter(|it| it != "container failed") {
+        for text in texts {
             match text.strip_suffix(" is thought to be active there") {
                 Some(id) => active.push(id.to_owned()),
                 None => details.push(format!("In addition, {}", fencing_reason(&text))),

@@ -183,6 +183,9 @@ impl Orderer<'_> {
             else {
                 continue;
             };
+            if relation == OrderingFlags::FIRST_IMPLIES_THEN && self.is_unwanted(then_action) {
+                continue;
+            }
             if self.cluster.actions.order(first_action, then_action, relation) {
                 changed.add(ChangedEnds { first: true, then: true });
             }
@@ -199,6 +202,16 @@ impl Orderer<'_> {
             ));
         }
         changed
+    }
+
+    /// [SCHED-142] Whether an action is the promotion of an instance that was not chosen for that
+    /// role. It exists only as the end of an ordering. If it became required, so would the clone's
+    /// promotion, which restarts the dependents of the promoted role.
+    fn is_unwanted(&self, action: ActionIdx) -> bool {
+        let action = &self.cluster.actions[action];
+        self.cluster.verdict.is_planned
+            && action.task == Task::Promote
+            && action.rsc.is_some_and(|rsc| self.cluster.state(rsc, false) != Role::Promoted)
     }
 
     /// [SCHED-51] Blocks a task of an instance that has no partner to complete `first` on its node.
