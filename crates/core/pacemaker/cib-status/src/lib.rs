@@ -14,7 +14,9 @@ mod ticket;
 mod verdict;
 
 pub use edit::{add, set};
-pub use entry::{ClaimEntry, Entry, MAY_BE_PROMOTED, ON_FAIL, RECORDED_TIME, REMOVED_RESOURCES, hides_role};
+pub use entry::{
+    ClaimEntry, Entry, MAY_BE_PROMOTED, ON_FAIL, RECORDED_TIME, REMOVED_RESOURCES, hides_role,
+};
 pub use history::{EXPECTED_ARRIVAL, History, MIGRATING_TO, OwedNotification};
 pub use node::{
     NodeState, UNFENCED, UNFENCING_FAILED, cluster_nodes, histories, nodes, remote_address,

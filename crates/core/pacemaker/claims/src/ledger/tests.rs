@@ -118,6 +118,7 @@ fn only_a_success_lowers_a_claim() {
     assert_eq!(after("start=0 stop=cancel"), "Started stop");
     assert_eq!(after("start=0 promote=0 demote=1"), "Promoted demote");
     assert_eq!(after("start=0 promote=0 demote=0"), "Started");
+    assert_eq!(after("start=0 stop=9"), "Promoted stop", "the agent reports that role");
 }
 
 #[test]

@@ -247,6 +247,7 @@ impl Controller {
             self.fsm.raise(Signal::Elect("the CIB was replaced".into()));
         }
         if let Some(changes) = &diff.changes {
+            crate::journal::record_remote_shutdowns(&mut self.rt, changes);
             if self.fsm.is_dc() {
                 crate::journal::on_patch(&mut self.rt, &self.nodes, changes);
             }

@@ -19,11 +19,16 @@ pub(crate) fn report_hold(rt: &mut Runtime, task: impl Display, reason: &str, re
     rt.journal(&Event::Hold { task, reason, remedy });
 }
 
-/// Records the first change in a patchset that may make the DC move resources.
-pub(crate) fn on_patch(rt: &mut Runtime, nodes: &Nodes, changes: &[Change<'_>]) {
+/// Records the shutdown requests of remote nodes. Every node does so, as for a cluster node's
+/// request, so that the cause is known while the former DC does not answer.
+pub(crate) fn record_remote_shutdowns(rt: &mut Runtime, changes: &[Change<'_>]) {
     for node in changes.iter().filter_map(remote_shutdown) {
         rt.journal(&Event::ShutdownRequested { node: node.to_owned() });
     }
+}
+
+/// Records the first change in a patchset that may make the DC move resources.
+pub(crate) fn on_patch(rt: &mut Runtime, nodes: &Nodes, changes: &[Change<'_>]) {
     if let Some(description) = changes.iter().find_map(|it| describe_status_change(it, nodes)) {
         rt.journal(&Event::StatusChanged { description });
     }

@@ -1,6 +1,6 @@
 //! Finds the periods in which a service may have run without any available record of it.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use event_journal::Event;
 
@@ -11,8 +11,9 @@ use super::entry::{CONTROLLER, Entry, Fact};
 /// [JOURNAL-7].
 #[derive(Default)]
 pub(super) struct Coverage {
-    /// The cluster nodes without records of their own.
-    silent: BTreeSet<String>,
+    /// The cluster nodes without records of their own, each with the last time at which it has
+    /// joined an answering node.
+    silent: BTreeMap<String, i64>,
     /// Whether any node has not answered, even one that no entry names.
     is_partial: bool,
     /// The periods in which an answering node had a controller with quorum, by their beginning.
@@ -41,14 +42,17 @@ impl Coverage {
                 periods.push((entry.time_ms, until_ms));
             }
             let Some(event) = entry.event() else { continue };
-            if let Event::NodeState { node, id: Some(_), .. } = event {
-                this.silent.insert(node.clone());
+            if let Event::NodeState { node, id: Some(_), is_member } = event {
+                let joined_ms = this.silent.entry(node.clone()).or_insert(i64::MIN);
+                if *is_member {
+                    *joined_ms = entry.time_ms;
+                }
             }
             if matches!(entry.fact, Fact::Event(_)) {
                 watched.extend(watcher.apply(entry.time_ms, event).map(|it| (&*entry.node, it)));
             }
         }
-        this.silent.retain(|node| !watchers.contains_key(node.as_str()));
+        this.silent.retain(|node, _| !watchers.contains_key(node.as_str()));
         let open = watchers.iter().filter_map(|(node, it)| Some((*node, (it.since_ms?, i64::MAX))));
         for (node, period) in watched.into_iter().chain(open) {
             let gaps = this.unrecorded.get(node).into_iter().flatten();
@@ -62,7 +66,15 @@ impl Coverage {
     /// Whether records of the node may be missing between these times.
     pub(super) fn is_silent(&self, node: &str, from_ms: i64, to_ms: i64) -> bool {
         let mut gaps = self.unrecorded.get(node).into_iter().flatten();
-        self.silent.contains(node) || gaps.any(|(from, to)| *from < to_ms && *to > from_ms)
+        self.silent.contains_key(node) || gaps.any(|(from, to)| *from < to_ms && *to > from_ms)
+    }
+
+    /// The nodes without records that have not joined an answering node after `from_ms`, if the
+    /// entries have become blind between these times.
+    pub(super) fn unseen_since(&self, from_ms: i64, to_ms: i64) -> Vec<String> {
+        let is_blind = self.has_lapsed(from_ms, to_ms);
+        let unseen = self.silent.iter().filter(|(_, joined_ms)| is_blind && **joined_ms <= from_ms);
+        unseen.map(|(node, _)| node.clone()).collect()
     }
 
     /// Whether the entries have become blind between these times. Logs alone are blind from the

@@ -188,6 +188,14 @@ impl Services {
         }
     }
 
+    /// [JOURNAL-7] A node has crashed after its record at `last_entry_ms`. The services of the nodes
+    /// that only it was watching, and that have not been seen since, are unknown from then on.
+    pub(super) fn on_observer_crash(&mut self, now: i64, last_entry_ms: i64) {
+        for node in self.coverage.unseen_since(last_entry_ms, now) {
+            self.cut_off(now, &node, Healthy { time_ms: last_entry_ms, is_certain: false });
+        }
+    }
+
     /// The node has left cleanly. Its unmanaged services keep running.
     pub(super) fn on_node_left(&mut self, node: &str) {
         self.lost_nodes.insert(node.to_owned());

@@ -1,6 +1,7 @@
 //! Incidents from staged journals and logs. The simulator's stack `incidents` covers random faults.
 
 mod guests;
+mod reboots;
 
 use event_journal::{
     Action, ActionResult, Decision, Event, Fencing, NodeServices, RingChange, RingMember,

@@ -56,14 +56,17 @@ impl Assigner<'_> {
     }
 
     /// Whether a colocation is applied instance by instance. [SCHED-25] A mandatory anti-colocation
-    /// never is, because the dependent must avoid every instance of the primary.
+    /// never is, because the dependent must avoid every instance of the primary. [SCHED-110] Nor is
+    /// a mandatory one by `node-attribute`, for which several instances may share one primary.
     fn can_interleave(&self, index: ColocationIdx) -> bool {
         let colocation = &self.colocations[index];
         let dependent = &self.cluster[colocation.dependent];
         let is_paired_anyway = mutant::active("SCHED-25/remove")
             || dependent.is(RscFlags::PROMOTABLE) && mutant::active("SCHED-25/weaken");
+        let is_by_attribute = colocation.score >= INFINITY && !colocation.is_by_node();
         dependent.kind() > ResourceKind::Group
             && (colocation.score > -INFINITY || is_paired_anyway)
+            && !(is_by_attribute && self.cluster.verdict.is_planned)
             && is_true(dependent.meta("interleave"))
             && max_per_node(self.cluster, colocation.dependent)
                 == max_per_node(self.cluster, colocation.primary)

@@ -254,6 +254,30 @@ fn a_blocked_instance_that_was_not_demoted_prevents_a_promotion() {
     }
 }
 
+/// [CLAIM-17] A failed reload is recorded as a start, or as a probe after a timeout.
+#[test]
+fn an_instance_is_still_promoted_after_a_failed_reload() {
+    for task in ["start", "monitor"] {
+        let reload = entry("db", "start", 1).replace("start", task);
+        let does = |policy: &str, may_be_promoted: bool, action: &str| {
+            let attribute = format!("may-be-promoted='{may_be_promoted}' interval=");
+            let op = format!("<op id='s' name='{task}' interval='0' on-fail='{policy}'/>");
+            let db = primitive("db", &[], &format!("<operations>{op}</operations>"));
+            let small = without_probes(2)
+                .resource(&collective("clone", "dbs", &[("promotable", "true")], &db))
+                .history(0, reload.replace("interval=", &attribute))
+                .ran(1, "db", "start", 0)
+                .attribute(1, "master-db", "INFINITY")
+                .status(PLANNED);
+            small.actions().contains(&action.to_owned())
+        };
+        assert_eq!([false, true].map(|it| does("block", it, "db_promote_0 two")), [true, false]);
+        for policy in ["restart", "ignore"] {
+            assert_eq!([false, true].map(|it| does(policy, it, "db_demote_0 one")), [false, true]);
+        }
+    }
+}
+
 /// [CLAIM-17]
 #[test]
 fn a_group_with_a_member_that_cannot_be_demoted_prevents_a_promotion() {

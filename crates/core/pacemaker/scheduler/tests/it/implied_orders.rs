@@ -279,3 +279,31 @@ fn a_dependent_outlasts_the_shutdown_of_its_prerequisites_node_in_maintenance() 
     assert_eq!(changes(PLANNED, None, "start"), [""; 0]);
     assert_eq!(changes(PLANNED, Some(("start", 0)), "stop"), ["app_start_0 two", "app_stop_0 two"]);
 }
+
+/// [SCHED-142]
+#[test]
+fn a_recovery_beside_an_unpromoted_instance_restarts_no_dependent_of_the_promoted_role() {
+    let group = collective("group", "base", &[], &primitive("disk", &[], ""));
+    let db = primitive("db", &[], "");
+    let restarts_app = |failed: usize| {
+        let small = without_probes(2)
+            .resource(&collective("clone", "bases", &[("notify", "true")], &group))
+            .resource(&collective("clone", "dbs", &[PROMOTABLE, ("interleave", "true")], &db))
+            .resource(&collective("clone", "apps", &[], &primitive("app", &[], "")))
+            .constraint("<rsc_order id='a' first='bases' then='dbs' then-action='promote'/>")
+            .constraint(
+                "<rsc_order id='b' first='dbs' first-action='promote' then='apps' \
+                 then-action='start'/>",
+            )
+            .attribute(0, "master-db", "10")
+            .ran(0, "db", "promote", 0)
+            .ran(1, "db", "start", 0)
+            .status(PLANNED);
+        let small = (0..2).fold(small, |it, node| {
+            it.ran(node, "disk", "start", i32::from(node == failed)).ran(node, "app", "start", 0)
+        });
+        assert!(does(&small, "disk_stop_0"), "{:?}", small.actions());
+        does(&small, "app_stop_0")
+    };
+    assert_eq!([0, 1].map(restarts_app), [true, false]);
+}

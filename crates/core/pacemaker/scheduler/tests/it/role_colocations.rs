@@ -78,6 +78,20 @@ fn a_dependent_of_a_clone_runs_on_another_node_of_the_site() {
 
 /// [SCHED-110]
 #[test]
+fn an_interleaved_clone_runs_on_every_node_of_the_site() {
+    let small = with_sites(without_probes(3))
+        .resource(&promotable("db", ("clone-max", "1")))
+        .resource(&promotable("app", ("interleave", "true")))
+        .constraint(&colocation("apps", "dbs", "node-attribute='site' score='INFINITY'"))
+        .constraint(&location("dbs", "one", "100"))
+        .ran(0, "db", "start", 0)
+        .status(PLANNED);
+    let starts = ["one", "two", "three"].map(|node| does(&small, &format!("_start_0 {node}")));
+    assert_eq!(starts, [true, true, false], "{:?}", small.actions());
+}
+
+/// [SCHED-110]
+#[test]
 fn a_start_waits_until_its_opponent_has_left_the_site() {
     let small = with_sites(without_probes(3))
         .primitive("prod", &[], "")

@@ -30,8 +30,12 @@ impl Grouper {
         if previous.is_empty() || boot.is_empty() || previous == boot {
             return;
         }
+        let is_unnoticed_crash = self.services.is_used(node) && !self.absent.contains_key(node);
         self.services.on_node_reset(now, node, Healthy::at(healthy));
-        if self.owners.len() < self.services.outage_count() {
+        if is_unnoticed_crash {
+            self.services.on_observer_crash(now, healthy);
+        }
+        if is_unnoticed_crash || self.owners.len() < self.services.outage_count() {
             let cause = Cause::NodeRebooted { node: node.clone() };
             let draft = self.absent.get(node).copied().unwrap_or_else(|| {
                 // After a power failure, all nodes boot at about the same time.

@@ -95,7 +95,8 @@ impl Services {
         let healthy = match connection.outage.filter(|_| action.interval_ms == 0) {
             // A lost host has not recorded the node's last answer.
             Some(outage) => Healthy { time_ms: self.began_ms(outage), is_certain: false },
-            None => healthy,
+            // Only a monitor's previous run shows that the node has answered.
+            None => Healthy { is_certain: healthy.is_certain && action.interval_ms > 0, ..healthy },
         };
         self.cut_off(now, &id.0, healthy);
     }

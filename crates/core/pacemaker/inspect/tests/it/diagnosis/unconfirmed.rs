@@ -10,12 +10,14 @@ const GUEST: &str = "<primitive id='vm' class='lsb' type='a'><meta_attributes id
     name='remote-node' value='far'/></meta_attributes></primitive><primitive id='web' class='lsb' \
     type='a'/>";
 
-/// A cluster of one node that has these histories. `states` are those of other nodes.
+/// A cluster of one node that has these histories. `states` are those of other nodes. Fencing is
+/// enabled if there is a device.
 fn cluster(resources: &str, histories: &str, states: &str) -> Diagnosis {
+    let fences = resources.contains("class='stonith'");
     let cib = format!(
         "<cib have-quorum='1' dc-uuid='1'><configuration><crm_config><cluster_property_set id='o'>\
-         <nvpair id='f' name='stonith-enabled' value='false'/></cluster_property_set></crm_config>\
-         <nodes><node id='1' uname='n1'><instance_attributes id='i'><nvpair id='s' name='master-db' \
+         <nvpair id='f' name='stonith-enabled' value='{fences}'/></cluster_property_set>\
+         </crm_config><nodes><node id='1' uname='n1'><instance_attributes id='i'><nvpair id='s' name='master-db' \
          value='5'/></instance_attributes></node></nodes><resources>{resources}</resources>\
          <constraints/></configuration><status><node_state id='1' uname='n1' in_ccm='5' crmd='5' \
          join='member' expected='member'><lrm id='1'><lrm_resources>{histories}</lrm_resources>\
@@ -121,9 +123,14 @@ fn a_resource_on_a_lost_remote_node_is_not_started() {
             entry("far_last_failure_0", "monitor", 2, (2, 1), 0),
         ],
     );
-    let overview = Overview::of(&cluster(resources, &connection, &far_with_web()));
-    assert!(overview.nodes.iter().all(|it| it.name != "far" || it.state != "online"));
-    assert_ne!(overview.resources.iter().find(|it| it.id == "web").unwrap().role, "Started");
+    let device = "<primitive id='power' class='stonith' type='fence_x'/>";
+    for (device, state) in [("", "offline"), (device, "unclean")] {
+        let diagnosis = cluster(&format!("{resources}{device}"), &connection, &far_with_web());
+        let overview = Overview::of(&diagnosis);
+        let node = overview.nodes.iter().find(|it| it.name == "far").unwrap();
+        let web = overview.resources.iter().find(|it| it.id == "web").unwrap();
+        assert_eq!((node.state, web.role), (state, "Unknown"));
+    }
 }
 
 #[test]

@@ -450,6 +450,7 @@ const RARE_SITUATIONS: &[(u64, &str)] = &[
     (280_443, "[SCHED-104] the stop of a guest's container fails without fencing"),
     (284_179, "[SCHED-53] a failure is overdue while its node cannot be fenced"),
     (376_389, "[SCHED-52] a switchover stops the instances whose scores have caused it"),
+    (376_986, "[CLAIM-17] the stop of an unpromoted instance reports the promoted role"),
     (285_127, "[SCHED-52] a move is aborted, and the resource returns before its dependent starts"),
     (285_235, "[CLAIM-10] the post-stop of a fencing precedes that of a restart"),
     (307_319, "[SCHED-108] a node in maintenance shuts down with a failed resource"),

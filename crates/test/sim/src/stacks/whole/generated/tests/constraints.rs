@@ -15,8 +15,10 @@ fn the_guarantees_hold_for_constraints_with_roles() {
         (10_214, "[SCHED-90] a blocked promoted instance loses its interleaved partner"),
         (11_316, "[SCHED-90] an instance has one node left, on which it cannot be promoted"),
         (15_340, "a monitor's first result crosses a join, and the monitor is then cancelled"),
+        (17_787, "[SCHED-110] an interleaved clone is colocated by site"),
         (19_361, "[SCHED-142] a switchover takes away the partner of a promoted instance"),
         (25_167, "[CTRL-91] the DC counts a failure just before its first input after a join"),
+        (28_591, "[SCHED-142] the prerequisite of an unpromoted instance is recovered"),
         (594_789_096_932, "[MIGRATE-5] a promotion is ordered after an instance that migrates"),
     ] {
         let case = draw::constraints_case(seed, draw::node_count(seed));

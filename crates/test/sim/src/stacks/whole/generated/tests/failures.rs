@@ -14,6 +14,7 @@ fn the_guarantees_hold_after_failures() {
         (7404, "[SCHED-37] a reload fails, and the failure of the demotion is ignored"),
         (12263, "[CTRL-89] a maintenance ends while its cancellations are pending"),
         (21282, "[CTRL-91] a join follows the failure on a node whose clock is ahead"),
+        (21485, "[CLAIM-17] the reload of a promoted instance without a monitor fails"),
     ] {
         let case = draw::failures_case(seed, draw::node_count(seed));
         assert_eq!(verdict(&case, &case.config), None, "{situation}");
@@ -66,27 +67,29 @@ fn failures_are_recovered_after_the_year_2038() {
     assert_eq!(driver.run(&case).err().map(|it| it.text), None, "{:#?}", driver.story);
 }
 
+/// Runs a case in which `trigger` causes an action that fails with this `on-fail`. The node's
+/// controller is killed during that action.
+fn fail_after_controller_crash(rsc: &str, verb: Verb, on_fail: &str, trigger: Edit) -> Driver {
+    let failure = Action::FailNext(Which::Id(rsc.into()), verb, Some(UNKNOWN_ERROR));
+    let mut case = case(&[failure, Action::Edit(trigger)]);
+    let mut members = case.config.resources.iter_mut().flat_map(|it| &mut it.members);
+    let member = members.find(|it| it.id == rsc).expect("a primitive");
+    member.duration_ms = 8000;
+    member.ops.push(Op { verb, interval_s: 0, options: [("on-fail", on_fail.into())].into() });
+    let kill = Action::Kill(Target::Acting, "pacemaker-controld");
+    case.steps.push(Step(Trigger::DuringVerb(verb), kill));
+    let mut driver = Driver::new(&case, &case.config, TraceRetention::Hash);
+    assert!(driver.run(&case).is_ok(), "{:#?}", driver.story);
+    driver
+}
+
 /// [CLAIM-19]
 #[test]
 fn a_promotion_that_fails_after_a_controller_crash_has_its_on_fail() {
-    let db = || Which::Id("db".into());
-    let mut case = case(&[
-        Action::FailNext(db(), Verb::Promote, Some(UNKNOWN_ERROR)),
-        Action::Edit(Edit::NodeAttribute(Target::Holder(db()), "standby", Some("on"))),
-    ]);
-    let member = &mut case.config.resources[2].members[0];
-    member.duration_ms = 8000;
-    let options = [("on-fail", "fence".into())].into();
-    member.ops.push(Op { verb: Verb::Promote, interval_s: 0, options });
-    let kill = Action::Kill(Target::Acting, "pacemaker-controld");
-    case.steps.push(Step(Trigger::DuringVerb(Verb::Promote), kill));
-    let mut driver = Driver::new(&case, &case.config, TraceRetention::Hash);
-    assert!(driver.run(&case).is_ok(), "{:#?}", driver.story);
-    assert!(
-        driver.story.iter().any(|it| it.contains("requests the fencing")),
-        "{:#?}",
-        driver.story
-    );
+    let standby =
+        Edit::NodeAttribute(Target::Holder(Which::Id("db".into())), "standby", Some("on"));
+    let story = fail_after_controller_crash("db", Verb::Promote, "fence", standby).story;
+    assert!(story.iter().any(|it| it.contains("requests the fencing")), "{story:#?}");
 }
 
 /// [CLAIM-19]
@@ -107,19 +110,8 @@ fn a_new_dc_does_not_repeat_a_promotion_after_its_failure() {
 
 #[test]
 fn an_ignored_start_failure_has_no_fail_count_after_its_transition_has_ended() {
-    let a = || Which::Id("a".into());
-    let mut case = case(&[
-        Action::FailNext(a(), Verb::Start, Some(UNKNOWN_ERROR)),
-        Action::Edit(Edit::Locate(a(), Target::Node(Node(3)), Role::Started, 500)),
-    ]);
-    let member = &mut case.config.resources[0].members[0];
-    member.duration_ms = 8000;
-    let options = [("on-fail", "ignore".into())].into();
-    member.ops.push(Op { verb: Verb::Start, interval_s: 0, options });
-    let kill = Action::Kill(Target::Acting, "pacemaker-controld");
-    case.steps.push(Step(Trigger::DuringVerb(Verb::Start), kill));
-    let mut driver = Driver::new(&case, &case.config, TraceRetention::Hash);
-    assert!(driver.run(&case).is_ok(), "{:#?}", driver.story);
+    let preference = Edit::Locate(Which::Id("a".into()), Target::Node(Node(3)), Role::Started, 500);
+    let driver = fail_after_controller_crash("a", Verb::Start, "ignore", preference);
     let status = Status::on(&driver.world, Node(3)).expect("a CIB");
     assert!(status.attribute(Node(3), "last-failure-a#start_0").is_some(), "{:#?}", driver.story);
     assert_eq!(status.attribute(Node(3), "fail-count-a#start_0"), None);
