@@ -40,7 +40,8 @@ pub(super) fn plan(cluster: &Cluster, log_options: ScoreLogOptions) -> Plan {
     }
     let exclusions = Exclusions { kept_promotions: kept, ..Exclusions::default() };
     let mut plan = revision::plan(cluster, log_options, exclusions);
-    if !runs_as_much(&plan.outcome(), &first.outcome()) {
+    // What only the first plan would start is no gain, if an abort always prevents that start.
+    if ![&first, &resumed].iter().any(|other| runs_as_much(&plan.outcome(), &other.outcome())) {
         return first;
     }
     instances.retain(|rsc| plan[*rsc].next_role == Role::Promoted);

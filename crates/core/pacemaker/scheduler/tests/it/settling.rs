@@ -169,3 +169,34 @@ fn a_promotion_does_not_follow_a_sticky_resource_that_the_switchover_would_stop(
     assert!(switches(small(order, "50")), "the agent prefers the other node");
     assert!(switches(small("", "5")), "without the order, the stickiness lasts");
 }
+
+/// `report` could start after the switchover. But that stops `backup`, whose stickiness is its cause.
+#[test]
+fn a_switchover_that_an_abort_would_undo_is_withheld_even_if_it_would_start_a_resource() {
+    let colocation = |rsc, with, score| {
+        format!("<rsc_colocation id='{rsc}-with' rsc='{rsc}' {with} score='{score}'/>")
+    };
+    let promoted = "with-rsc='dbs' with-rsc-role='Promoted'";
+    let sticky = [("resource-stickiness", "1000")];
+    let db = primitive("db", &[], "");
+    let small = without_probes(3)
+        .resource(&collective("clone", "dbs", &[("promotable", "true")], &db))
+        .primitive("ip", &sticky, "")
+        .primitive("backup", &sticky, "")
+        .primitive("report", &sticky, "")
+        .constraint(&colocation("ip", promoted, "INFINITY"))
+        .constraint(&colocation("backup", promoted, "-INFINITY"))
+        .constraint(&colocation("report", "with-rsc='ip'", "INFINITY"))
+        .constraint("<rsc_order id='a' first='ip' then='backup'/>")
+        .constraint("<rsc_order id='b' first='backup' then='report'/>")
+        .constraint(&(location("dbs", "two", "100") + &location("report", "two", "-INFINITY")))
+        .constraint(&(location("backup", "two", "-50") + &location("backup", "three", "-INFINITY")))
+        .ran(0, "db", "start", 0)
+        .ran(0, "backup", "start", 0)
+        .ran(1, "db", "promote", 0)
+        .ran(1, "ip", "start", 0)
+        .ran(2, "db", "start", 0);
+    let small = (0..3).fold(small, |it, node| it.attribute(node, "master-db", "5"));
+    assert!(small.actions().contains(&"db_promote_0 three".to_owned()), "{:?}", small.actions());
+    assert_eq!(changes(&small.status(PLANNED)), [""; 0]);
+}
