@@ -38,6 +38,15 @@ pub enum State {
     Refreshed,
 }
 
+impl State {
+    /// [CLAIM-20] Whether a start, stop, promotion or demotion has ended with a failure that calls
+    /// for a recovery, whatever a probe finds.
+    pub fn has_failed(&self) -> bool {
+        matches!(self, Self::Unfinished { action, timeout_ms: 0, is_ignored: false }
+            if !action.is_migration())
+    }
+}
+
 /// A live migration that has left this node, and that no stop has followed.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Migration {

@@ -225,8 +225,11 @@ impl Ledger {
     /// parameters, and if no action was left unfinished.
     fn on_probe(&mut self, probe: &Call<'_>, outcome: Outcome) {
         if let Some(role) = outcome.found_role() {
-            if let Some(claim) = self.claim(probe) {
-                (claim.role, claim.state) = (role, State::Settled);
+            match self.claim(probe) {
+                // [CLAIM-20] The next controller must see the failure too, if no stop has followed.
+                Some(claim) if claim.state.has_failed() => claim.role = claim.role.max(role),
+                Some(claim) => (claim.role, claim.state) = (role, State::Settled),
+                None => {}
             }
             return;
         }

@@ -118,6 +118,7 @@ impl Results<'_> {
         } else if !is_late
             && !self.transition.is_complete()
             && !self.is_later_failure(&result, action, target_rc)
+            && !lost::is_timeout_entry(Entry(entry))
         {
             return self.on_expected(&result, action, target_rc);
         } else if parse_op_key(result.key).is_some_and(|(_, _, interval)| interval > 0) {
@@ -359,7 +360,9 @@ impl Results<'_> {
             return;
         }
         let value = if interval == 0 && self.is_fatal(&task) { "INFINITY" } else { "value++" };
-        let (suffix, time) = (format!("{resource}#{task}_{interval}"), self.rt.epoch_s());
+        let suffix = format!("{resource}#{task}_{interval}");
+        // [CTRL-91] If the node's clock is ahead, an earlier time would not cover this failure.
+        let time = self.rt.epoch_s().max(result.changed_s.unwrap_or(0));
         let attribute = if counting == Counting::Ignored { "last failure" } else { "failcount" };
         let text = format!(
             "Updating {attribute} for {resource} on {node} after failed {task}: rc={} (update={value}, \
@@ -377,8 +380,6 @@ impl Results<'_> {
         set("last-failure", &time.to_string());
         let name = format!("last-failure-{suffix}");
         self.transition.fail_count_wait.on_requested(self.rt.now().mono, node_id, name.clone());
-        // [CTRL-91] The node's clock may be ahead.
-        let time = time.max(result.changed_s.unwrap_or(0));
         self.transition.missed_failures.on_counted(Attribute { node: node.to_owned(), name }, time);
     }
 

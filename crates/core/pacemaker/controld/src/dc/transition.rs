@@ -95,8 +95,6 @@ pub(crate) struct Transition {
     needs_pass: bool,
     /// The transition keys of the unexpected failures that were counted in the current patch.
     counted_failures: BTreeSet<String>,
-    /// A promotion or demotion has failed, and no transition has completed since.
-    has_failed_role_change: bool,
     pub(crate) delayed_monitors: DelayedMonitors,
     pub(crate) fail_count_wait: FailCountWait,
     pub(crate) missed_failures: MissedFailures,
@@ -117,7 +115,6 @@ impl Transition {
             next_guard: Guard::default(),
             needs_pass: false,
             counted_failures: BTreeSet::new(),
-            has_failed_role_change: false,
             delayed_monitors: DelayedMonitors::default(),
             fail_count_wait: FailCountWait::default(),
             missed_failures: MissedFailures::default(),
@@ -462,10 +459,6 @@ impl Transition {
         }
         exec.confirm(index, has_failed);
         self.needs_pass = true;
-        let task = exec.action(index).header.operation.clone();
-        if has_failed {
-            self.note_failure(&task);
-        }
     }
 
     /// Makes pending probes ready again, because their node has not started them.

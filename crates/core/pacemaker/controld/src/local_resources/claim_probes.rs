@@ -155,13 +155,7 @@ impl LocalResources {
         let is_unreported = probe.is_probe()
             && self.is_unverified(&probe.rsc)
             && self.deferred_results.iter().all(|it| it.op.rsc != probe.rsc);
-        let has_failed = |claim: &&Claim| match &claim.state {
-            State::Unfinished { action, timeout_ms: 0, is_ignored: false } => {
-                !action.is_migration()
-            }
-            _ => false,
-        };
-        self.claims.get(&probe.rsc).filter(|_| is_unreported).filter(has_failed).cloned()
+        self.claims.get(&probe.rsc).filter(|it| is_unreported && it.state.has_failed()).cloned()
     }
 
     /// [CLAIM-3] Turns "not running" into a failure if an action was left unfinished, so that any

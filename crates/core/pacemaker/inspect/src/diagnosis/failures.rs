@@ -43,7 +43,12 @@ impl Diagnosis {
             .map(|it| &plan.actions[*it])
             .filter(|it| it.is_recurring())
             .peekable();
-        if monitors.peek().is_some() && monitors.all(|it| it.on_fail == OnFail::Restart) {
+        // The promoted role's monitor has no action while the instance is demoted.
+        let may_demote = plan[failed].def.ops.iter().any(|it| it.attr("on-fail") == Some("demote"));
+        if monitors.peek().is_some()
+            && monitors.all(|it| it.on_fail == OnFail::Restart)
+            && !may_demote
+        {
             let whom = if failed == rsc { "it" } else { "it and the later members of its group" };
             text += &match plan[failed].migration_threshold {
                 limit @ 1..INFINITY => format!(

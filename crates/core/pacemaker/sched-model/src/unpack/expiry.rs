@@ -225,7 +225,10 @@ impl Cluster {
         let is_probe = self.histories[op.entry].is_probe();
         match op.rc {
             ocf::OK => {
-                if is_probe && op.expected == ocf::NOT_RUNNING {
+                // [CLAIM-5] An upstream node does not change the expected result of a claim's probe.
+                let is_demoted =
+                    op.expected == ocf::PROMOTED && self.verdict.is_planned_or_observed();
+                if is_probe && (op.expected == ocf::NOT_RUNNING || is_demoted) {
                     op.status = ExecStatus::Done;
                     self.log_probe_found(op, "active");
                 }

@@ -11,7 +11,7 @@ use super::Assigner;
 use super::primitive::unassign;
 use crate::causes;
 use crate::causes::no_instance_cause;
-use crate::common::resources::{instance_number, parent_entry};
+use crate::common::resources::{instance_number, is_fully_managed, parent_entry};
 
 impl Assigner<'_> {
     fn can_run_instance(&self, instance: RscIdx, node: NodeIdx, per_node: i32) -> bool {
@@ -259,6 +259,13 @@ impl Assigner<'_> {
         (!full).then_some(node)
     }
 
+    fn is_immovable(&self, instance: RscIdx) -> bool {
+        self.cluster.verdict.is_planned
+            && !self.cluster[instance].running_on.is_empty()
+            && !self.cluster[instance].is(RscFlags::REMOVED)
+            && !is_fully_managed(self.cluster, instance)
+    }
+
     /// [SCHED-105] The healthy instance among `others` whose place this one would take. Only the
     /// instances beyond a node's even share are still unassigned, so this needs a `per_node` above 1.
     fn displaced_by(
@@ -313,6 +320,8 @@ impl Assigner<'_> {
             }
         }
         let mut remaining = Vec::from_iter(instances.iter().rev().copied());
+        // [SCHED-68] An instance that cannot be stopped must keep any other from taking its place.
+        remaining.sort_by_key(|instance| self.is_immovable(*instance));
         while let Some(mut instance) = remaining.pop() {
             if !self.cluster[instance].is(RscFlags::UNASSIGNED) {
                 continue;

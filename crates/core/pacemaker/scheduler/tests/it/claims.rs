@@ -278,6 +278,34 @@ fn an_instance_is_still_promoted_after_a_failed_reload() {
     }
 }
 
+/// [SCHED-68] The spare instance has a promotion score, and the blocked one has lost its own.
+#[test]
+fn no_other_instance_starts_on_the_node_of_a_blocked_one() {
+    let demote = "<operations><op id='d' name='demote' interval='0' on-fail='block'/></operations>";
+    let db = primitive("db", &[], demote);
+    let small = without_probes(3)
+        .resource(&collective("clone", "dbs", &[("promotable", "true")], &db))
+        .constraint(&crate::planned::location("dbs", "three", "-INFINITY"))
+        .ran(0, "db", "demote", 1)
+        .ran(1, "db", "start", 0)
+        .attribute(1, "master-db", "5");
+    let starts =
+        |small: &TestCluster| small.actions().iter().any(|it| it.ends_with("_start_0 one"));
+    assert!(starts(&small), "upstream starts the blocked service again");
+    assert!(!starts(&small.status(PLANNED)));
+}
+
+/// [CLAIM-5]
+#[test]
+fn a_probe_that_finds_a_demoted_instance_is_no_failure() {
+    let small = without_probes(1)
+        .resource(&collective("clone", "dbs", &[("promotable", "true")], &primitive("db", &[], "")))
+        .history(0, entry("db", "monitor", 0).replace("1:1:7:", "1:1:8:"));
+    let stops = |small: &TestCluster| small.actions().contains(&"db_stop_0 one".to_owned());
+    assert!(stops(&small));
+    assert!(!stops(&small.status(PLANNED)));
+}
+
 /// [CLAIM-17]
 #[test]
 fn a_group_with_a_member_that_cannot_be_demoted_prevents_a_promotion() {

@@ -233,11 +233,36 @@ pub(super) fn independent_actions_continue_after_the_last_failed_fencing() {
 
 #[test]
 pub(super) fn another_transition_follows_the_recovery_from_a_failed_role_change() {
-    for (task, calculations) in [("promote", 2), ("demote", 2), ("start", 1)] {
-        let mut kit = executing(&first(task, ""));
-        report(&mut kit, 1, &format!("{task}_0"), ExecStatus::Done, ocf::UNKNOWN_ERROR);
+    for (task, calculations) in [("promote", 1), ("demote", 1), ("start", 0)] {
+        let mut kit = Kit::idle_dc();
+        // This DC has not seen the failure happen.
+        kit.states = format!(
+            "<node_state id='2' uname='n2'><lrm><lrm_resources><lrm_resource id='web1'><lrm_rsc_op \
+             id='web1_last_failure_0' operation='{task}' interval='0' rc-code='1'/></lrm_resource>\
+             </lrm_resources></lrm></node_state>"
+        );
+        kit.plan(&plan(50, &first("demote", "CRM_meta_promoted_max='1'")));
+        kit.sent.clear();
+        report(&mut kit, 1, "demote_0", ExecStatus::Done, ocf::OK);
         assert_eq!(kit.count("pengine", &[]), calculations, "{task}");
     }
+}
+
+/// [CTRL-24]
+#[test]
+fn a_timeout_has_a_fail_count_even_if_its_transition_is_still_running() {
+    let mut kit = executing(&(start(1, 2, "") + &start(2, 2, "") + &start(3, 2, "2")));
+    kit.advance(30);
+    report(&mut kit, 2, "start_0", ExecStatus::Done, ocf::OK);
+    kit.advance(51);
+    assert!(kit.is_action_pending(3));
+    let (_, update) = kit.sent.iter().find(|it| it.1.contains("did not return result")).unwrap();
+    let update = ha_xml::Document::parse(update.as_bytes()).expect("XML");
+    for entry in update.root().descendants().filter(|it| it.is("lrm_rsc_op")) {
+        kit.core.results().on_entry(entry, Some("2"));
+    }
+    kit.run();
+    assert_eq!(kit.count("attrd", &["fail-count-web1#start_0"]), 1);
 }
 
 /// [CTRL-75]

@@ -1,6 +1,6 @@
 //! The history entry for an action whose result did not arrive.
 
-use cib_status::{Record, Times};
+use cib_status::{Entry, Record, Times};
 use ha_xml::Document;
 use pcmk_types::FeatureSet;
 use pcmk_types::key::op_key;
@@ -9,6 +9,16 @@ use pcmk_types::{ExecStatus, Task};
 use transition::Action;
 
 use crate::xml::{add, element, set};
+
+const ORIGIN: &str = "controller";
+
+/// [CTRL-24] Whether a DC has written this entry. Its action has already been confirmed as failed,
+/// so the entry counts like a result that arrives after its transition.
+pub(super) fn is_timeout_entry(entry: Entry<'_>) -> bool {
+    entry.0.attr("crm-debug-origin") == Some(ORIGIN)
+        && entry.status() == Some(ExecStatus::Timeout)
+        && entry.call_id().is_none()
+}
 
 /// The operation key of `action`, and a `<node_state>` that records it as timed out. Returns
 /// `None` for actions that have no history.
@@ -51,7 +61,7 @@ pub(super) fn timeout_entry(
             interval_ms: interval,
             rc: ocf::UNKNOWN_ERROR,
             status: ExecStatus::Timeout,
-            origin: Some("controller"),
+            origin: Some(ORIGIN),
             feature_set: Some(&feature_set),
             reason: Some(&reason),
             on_node: Some(&node.name),

@@ -1,5 +1,9 @@
 //! Finds the completed transitions that another one must follow, although no abort asks for it.
 
+use std::cell::LazyCell;
+use std::collections::BTreeSet;
+
+use cib_status::Entry;
 use pcmk_types::Task;
 use sansio::mutant;
 use transition::{Action, ActionKind};
@@ -9,11 +13,6 @@ use super::action::{is_unfencing, target};
 use crate::nodes::Nodes;
 
 impl Transition {
-    pub(super) fn note_failure(&mut self, task: &Task) {
-        self.has_failed_role_change |=
-            *task == Task::Promote || *task == Task::Demote && !mutant::active("CTRL-66/weaken");
-    }
-
     /// Why the scheduler must run again after the transition that has just completed.
     pub(crate) fn take_follow_up(&mut self, nodes: &Nodes) -> Option<&'static str> {
         let removes_node = |action: &Action| match action.header.operation {
@@ -22,7 +21,7 @@ impl Transition {
             _ => false,
         };
         let has_monitor_result = std::mem::take(&mut self.delayed_monitors.has_new_result);
-        if std::mem::take(&mut self.has_failed_role_change) && !mutant::active("CTRL-66/remove") {
+        if self.has_recovered_role_change() && !mutant::active("CTRL-66/remove") {
             // [CTRL-66] The recovery has left the instance below its role.
             Some("Instance recovered")
         } else if self.has_claims && self.has_succeeded(Action::is_probe) {
@@ -37,10 +36,33 @@ impl Transition {
         }
     }
 
+    /// Whether the transition has acted on an instance whose last failure in the input is a promotion
+    /// or demotion. Another DC may have seen that failure.
+    fn has_recovered_role_change(&self) -> bool {
+        let failed = LazyCell::new(|| {
+            let histories = self.cib.iter().flat_map(|cib| cib_status::histories(cib.root()));
+            let failed = histories.filter(|it| it.last_failure().is_some_and(is_role_change));
+            BTreeSet::from_iter(failed.filter_map(|it| Some((it.node()?.name(), it.id()))))
+        });
+        self.has_succeeded(|action| {
+            matches!(action.header.operation, Task::Demote | Task::Stop | Task::Start)
+                && action.meta("promoted_max").is_some()
+                && action
+                    .resource
+                    .as_ref()
+                    .is_some_and(|it| failed.contains(&(target(action), &it.id)))
+        })
+    }
+
     fn has_succeeded(&self, matches: impl Fn(&Action) -> bool) -> bool {
         self.execution().is_some_and(|exec| {
             exec.actions()
                 .any(|(at, it)| matches(it) && exec.is_confirmed(at) && !exec.is_failed(at))
         })
     }
+}
+
+fn is_role_change(entry: Entry<'_>) -> bool {
+    entry.task() == Task::Promote
+        || entry.task() == Task::Demote && !mutant::active("CTRL-66/weaken")
 }

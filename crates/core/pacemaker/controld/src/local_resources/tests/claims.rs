@@ -320,6 +320,22 @@ fn a_probe_that_finds_the_service_does_not_hide_a_failure_that_no_controller_has
     }
 }
 
+/// [CLAIM-20]
+#[test]
+fn a_failure_that_no_stop_has_followed_outlasts_a_second_restart() {
+    let mut bench = Bench::new().running();
+    bench.execute("promote", "port='80'");
+    bench.exit_agent(1);
+    for _ in 0..2 {
+        bench.restart_controller();
+        bench.execute("monitor", "probe port='80' CRM_meta_op_target_rc='8'");
+        bench.complete_metadata(AGENT);
+        bench.exit_agent(0);
+        let outputs = bench.outputs();
+        assert!(outputs.iter().any(|line| line.contains("web_last_0 monitor 0:9")), "{outputs:?}");
+    }
+}
+
 /// [CLAIM-19]
 #[test]
 fn a_repeated_start_runs_only_if_the_first_one_has_succeeded() {

@@ -19,6 +19,10 @@ fn the_guarantees_hold_for_constraints_with_roles() {
         (19_361, "[SCHED-142] a switchover takes away the partner of a promoted instance"),
         (25_167, "[CTRL-91] the DC counts a failure just before its first input after a join"),
         (28_591, "[SCHED-142] the prerequisite of an unpromoted instance is recovered"),
+        (
+            31_266,
+            "[SCHED-68] a demotion fails with on-fail=block, and the clone has a spare instance",
+        ),
         (594_789_096_932, "[MIGRATE-5] a promotion is ordered after an instance that migrates"),
     ] {
         let case = draw::constraints_case(seed, draw::node_count(seed));

@@ -15,6 +15,7 @@ fn the_guarantees_hold_after_failures() {
         (12263, "[CTRL-89] a maintenance ends while its cancellations are pending"),
         (21282, "[CTRL-91] a join follows the failure on a node whose clock is ahead"),
         (21485, "[CLAIM-17] the reload of a promoted instance without a monitor fails"),
+        (24187, "[CTRL-91] a new DC sees the failure on a node whose clock is ahead"),
     ] {
         let case = draw::failures_case(seed, draw::node_count(seed));
         assert_eq!(verdict(&case, &case.config), None, "{situation}");
