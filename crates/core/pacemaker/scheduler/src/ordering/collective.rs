@@ -183,24 +183,27 @@ impl Orderer<'_> {
             else {
                 continue;
             };
-            if relation == OrderingFlags::FIRST_IMPLIES_THEN && self.is_unwanted(then_action) {
-                continue;
-            }
-            if self.cluster.actions.order(first_action, then_action, relation) {
-                changed.add(ChangedEnds { first: true, then: true });
-            }
-            let flags =
-                action_flags(self.cluster, self.tallies, first_instance, first_action, node);
-            changed.add(self.update_ordered(
-                then_instance,
-                first_action,
-                then_action,
-                node,
-                flags,
-                filter,
-                relation,
-            ));
+            let ends = [(first_instance, first_action), (then_instance, then_action)];
+            changed.add(self.order_partners(ends, node, filter, relation));
         }
+        changed
+    }
+
+    /// Orders the actions of two paired instances, and applies the relation to them.
+    fn order_partners(
+        &mut self,
+        [(first_instance, first), (then_instance, then)]: [(RscIdx, ActionIdx); 2],
+        node: Option<NodeIdx>,
+        filter: ActionFlags,
+        relation: OrderingFlags,
+    ) -> ChangedEnds {
+        if relation == OrderingFlags::FIRST_IMPLIES_THEN && self.is_unwanted(then) {
+            return ChangedEnds::default();
+        }
+        let is_new = self.cluster.actions.order(first, then, relation);
+        let mut changed = ChangedEnds { first: is_new, then: is_new };
+        let flags = action_flags(self.cluster, self.tallies, first_instance, first, node);
+        changed.add(self.update_ordered(then_instance, first, then, node, flags, filter, relation));
         changed
     }
 
