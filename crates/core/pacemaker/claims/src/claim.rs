@@ -24,6 +24,8 @@ pub enum Role {
 pub enum State {
     /// The last action succeeded, so the agent's monitor can be trusted.
     Settled,
+    /// The agent has rejected the parameters of a start, before it changed anything.
+    Rejected,
     /// An action has begun and has not succeeded. It may have left something that a monitor does
     /// not see, such as a mounted file system.
     Unfinished {
@@ -43,7 +45,7 @@ impl State {
     /// for a recovery, whatever a probe finds.
     pub fn has_failed(&self) -> bool {
         matches!(self, Self::Unfinished { action, timeout_ms: 0, is_ignored: false }
-            if !action.is_migration())
+            if !action.is_migration() && *action != Task::Monitor)
     }
 }
 

@@ -214,8 +214,11 @@ impl Ledger {
                 outcome.exit,
                 ocf::INVALID_PARAM | ocf::NOT_INSTALLED | ocf::NOT_CONFIGURED
             );
-        let is_settled = outcome.is_success() || is_rejected;
-        claim.state = if is_settled { State::Settled } else { call.unfinished(0) };
+        claim.state = match (outcome.is_success(), is_rejected) {
+            (true, _) => State::Settled,
+            (false, true) => State::Rejected,
+            (false, false) => call.unfinished(0),
+        };
         if *call.action == Task::Promote {
             claim.role = Role::Promoted;
         }
@@ -233,7 +236,7 @@ impl Ledger {
             }
             return;
         }
-        let Some(claim) = self.claims.get(probe.rsc) else { return };
+        let Some(claim) = self.claims.get_mut(probe.rsc) else { return };
         // The former parameters may be the very mistake that the administrator has corrected.
         let is_corrected = claim.state == State::Refreshed
             && probe.parameters.iter().any(|(name, _)| name == SECOND_PROBE);
@@ -248,8 +251,17 @@ impl Ledger {
         let is_same_service = is_same_agent
             && (same_parameters(&claim.parameters, &probe.agent_parameters())
                 || mutant::active("CLAIM-3/weaken"));
+        // An agent that lacks its program or configuration has not looked for the service.
+        let is_unchecked = outcome.status == ExecStatus::Done && outcome.exit != ocf::NOT_RUNNING;
+        if is_unchecked
+            && is_same_service
+            && claim.state == State::Settled
+            && claim.migration.is_none()
+        {
+            claim.state = probe.unfinished(0);
+        }
         let is_evidence = match claim.state {
-            State::Settled => is_same_service,
+            State::Settled | State::Rejected => is_same_service,
             State::Unfinished { .. } => mutant::active("CLAIM-3/remove"),
             // A refresh is the way to replace a resource's agent without a restart.
             State::Refreshed => is_same_service || !is_same_agent,

@@ -29,6 +29,7 @@ pub fn write(text: &mut XmlBuilder, element: NodeId, rsc: &str, claim: &Claim) {
     set("role", if *role == Role::Promoted { "Promoted" } else { "Started" });
     match state {
         State::Settled => set("state", "settled"),
+        State::Rejected => set("state", "rejected"),
         State::Refreshed => set("state", "refreshed"),
         State::Unfinished { action, timeout_ms, is_ignored } => {
             set("state", "unfinished");
@@ -61,6 +62,7 @@ pub fn read(element: NodeRef<'_>) -> Option<(String, Claim)> {
     let (class, name) = data.owned_attr("class").zip(data.owned_attr("type"))?;
     let state = match data.attr("state") {
         Some("settled") => State::Settled,
+        Some("rejected") => State::Rejected,
         Some("refreshed") => State::Refreshed,
         _ => State::Unfinished {
             action: data.attr("operation").unwrap_or("action").into(),
@@ -146,6 +148,7 @@ mod tests {
         let mut sent = Ledger::default();
         (0..100).for_each(|number| sent.restore(format!("r{number}"), claim(2000)));
         let state = State::Unfinished { action: "start".into(), timeout_ms: 0, is_ignored: true };
+        sent.restore("rejected".into(), Claim { state: State::Rejected, ..claim(1) });
         sent.restore("ignored".into(), Claim { state, ..claim(1) });
         ["r7", "s"].into_iter().for_each(|rsc| sent.expect_arrival(rsc.to_owned(), claim(1)));
         let (mut received, mut after, mut pages) = (Ledger::default(), Some(String::new()), 0);

@@ -44,8 +44,8 @@ fn refresh_claims(directory: &Path) -> io::Result<()> {
 /// The refreshed form of a file, if it holds a settled claim.
 fn as_refreshed(bytes: &[u8]) -> Option<Vec<u8>> {
     let document = Document::parse(bytes).ok().filter(|it| it.root().is(claims::xml::ELEMENT))?;
-    let (rsc, mut claim) =
-        claims::xml::read(document.root()).filter(|(_, claim)| claim.state == State::Settled)?;
+    let (rsc, mut claim) = claims::xml::read(document.root())
+        .filter(|(_, claim)| matches!(claim.state, State::Settled | State::Rejected))?;
     claim.state = State::Refreshed;
     let mut xml = XmlBuilder::new(claims::xml::ELEMENT);
     let root = xml.root();

@@ -131,6 +131,13 @@ fn a_probe_is_evidence_only_for_a_settled_service() {
     assert_eq!(after("start=0 stop=1 refresh monitor=7"), "none", "cleaned up");
     assert_eq!(after("start=0 migrate_to=0 refresh monitor=7"), "Started");
     assert_eq!(after("start=6 monitor=7"), "none", "the agent rejected the start");
+    for exit in [2, 5] {
+        let unchecked = format!("start=0 monitor={exit}");
+        assert_eq!(after(&unchecked), "Started monitor", "the agent could not check");
+        assert_eq!(after(&format!("{unchecked} monitor=0")), "Started");
+        assert_eq!(after(&format!("{unchecked} refresh monitor={exit}")), "none");
+        assert_eq!(after(&format!("start={exit} monitor={exit}")), "none");
+    }
 }
 
 #[cfg(debug_assertions)]

@@ -2,7 +2,7 @@
 
 use claims::{Claim, Role, SECOND_PROBE, State, same_parameters};
 use pcmk_types::key::{parse_transition_key, transition_key};
-use pcmk_types::{ExecStatus, ocf};
+use pcmk_types::{ExecStatus, Task, ocf};
 use sansio::{Now, mutant};
 
 use crate::local_resources::claims::{found_nothing, outcome};
@@ -165,6 +165,13 @@ impl LocalResources {
         let claim = self.claims.get(&probe.rsc).filter(|_| found_nothing(probe));
         let lost = lost_failure.filter(|_| found_service(probe));
         let (cause, role) = match claim.or(lost) {
+            Some(Claim {
+                state: State::Unfinished { action: Task::Monitor, .. }, role, ..
+            }) => {
+                let cause = "The agent reported an invalid parameter or a missing installation for \
+                             a service that was running";
+                (cause.to_owned(), role)
+            }
             Some(Claim { state: State::Unfinished { action, .. }, role, .. }) => {
                 (format!("An earlier {} did not complete", action.as_str()), role)
             }

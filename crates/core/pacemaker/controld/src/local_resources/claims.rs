@@ -152,7 +152,7 @@ impl LocalResources {
                 op.set_result(ocf::UNKNOWN_ERROR, ExecStatus::Error, None);
             }
             State::Unfinished { .. } => return,
-            State::Settled | State::Refreshed => op.succeed(),
+            State::Settled | State::Rejected | State::Refreshed => op.succeed(),
         }
         self.entry_writer(&agent_of(claim), &op, crate::local_resources::history::ORIGIN)
             .add(xml, resource, &op);
@@ -216,7 +216,7 @@ impl LocalResources {
         match self.claims.get(rsc)?.state {
             State::Unfinished { timeout_ms, .. } => i32::try_from(timeout_ms).ok(),
             State::Refreshed => self.timeouts_at_refresh_ms.get(rsc).copied(),
-            State::Settled => None,
+            State::Settled | State::Rejected => None,
         }
     }
 

@@ -76,7 +76,7 @@ impl LocalResources {
     fn note_refresh(&mut self, rsc: &str, requester: &Requester) {
         let was_noted = self.refreshed_while_configured.remove(rsc);
         let is_settled = self.claims.get(rsc).is_some_and(|claim| match claim.state {
-            State::Settled => true,
+            State::Settled | State::Rejected => true,
             State::Refreshed => was_noted,
             // The refresh may be the remedy for a stop that cannot succeed.
             State::Unfinished { .. } => false,

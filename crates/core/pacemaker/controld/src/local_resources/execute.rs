@@ -141,10 +141,7 @@ impl LocalResources {
         let claim = self.claims.get(rsc)?;
         // [LRM-13] The agent would reject these parameters in a stop too, and the node would be
         // fenced.
-        let is_rejected = claim.state == claims::State::Settled
-            && self
-                .last_result(rsc)
-                .is_some_and(|last| last.action == Task::Start && last.has_failed());
+        let is_rejected = claim.state == claims::State::Rejected;
         let accepted = self.history.get(rsc).and_then(|record| record.started_with.as_ref());
         Some(accepted.filter(|_| is_rejected).unwrap_or(&claim.parameters).clone())
     }

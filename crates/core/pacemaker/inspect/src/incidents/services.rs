@@ -180,7 +180,7 @@ impl Services {
     }
 
     /// The services of a node may have ended after `healthy`.
-    fn cut_off(&mut self, now: i64, node: &str, healthy: Healthy) {
+    pub(super) fn cut_off(&mut self, now: i64, node: &str, healthy: Healthy) {
         for (service, id, presence) in self.held_by(node) {
             if presence != Presence::Uncertain {
                 self.set(now, &service, (node, &id), Some(Presence::Unreachable), healthy);

@@ -259,6 +259,11 @@ fn a_timeout_has_a_fail_count_even_if_its_transition_is_still_running() {
     let (_, update) = kit.sent.iter().find(|it| it.1.contains("did not return result")).unwrap();
     let update = ha_xml::Document::parse(update.as_bytes()).expect("XML");
     for entry in update.root().descendants().filter(|it| it.is("lrm_rsc_op")) {
+        assert_eq!(
+            entry.attr("op-digest"),
+            Some("f2317cad3d54cec5d7d7aa7d0bf35cf8"),
+            "no parameters"
+        );
         kit.core.results().on_entry(entry, Some("2"));
     }
     kit.run();

@@ -1,11 +1,12 @@
 //! The history entry for an action whose result did not arrive.
 
 use cib_status::{Entry, Record, Times};
-use ha_xml::Document;
+use ha_xml::{Document, Escaping};
 use pcmk_types::FeatureSet;
 use pcmk_types::key::op_key;
 use pcmk_types::ocf;
 use pcmk_types::{ExecStatus, Task};
+use sched_model::digest::escaped_operation_digest;
 use transition::Action;
 
 use crate::xml::{add, element, set};
@@ -34,6 +35,10 @@ pub(super) fn timeout_entry(
     if unrecorded.contains(&header.operation) {
         return None;
     }
+    // Without a digest, the scheduler would take the resource's definition for changed.
+    let parameters = action.attributes.iter().chain(&action.parameters);
+    let parameters = parameters.map(|(name, value)| (&**name, &**value));
+    let digest = escaped_operation_digest(parameters, Escaping::of(feature_set));
     let feature_set = feature_set.to_string();
     let interval = action.interval_ms();
     let operation = op_key(&rsc.id, &header.operation, interval);
@@ -66,6 +71,7 @@ pub(super) fn timeout_entry(
             reason: Some(&reason),
             on_node: Some(&node.name),
             times: Some(Times::at(time_s)),
+            digest: Some(&digest),
             // Without both ends of a migration the scheduler would stop the resource at one only.
             migration: ["migrate_source", "migrate_target"].map(|end| action.meta(end)),
             ..Record::pending(&id, &operation, &header.operation, key)

@@ -336,6 +336,21 @@ fn a_failure_that_no_stop_has_followed_outlasts_a_second_restart() {
     }
 }
 
+/// [CLAIM-3]
+#[test]
+fn a_probe_that_cannot_check_a_running_service_is_a_failure() {
+    for (exit, recorded) in [(2, "0:1"), (5, "0:1"), (7, "0:7")] {
+        let mut bench = Bench::new().running();
+        bench.restart_controller();
+        bench
+            .execute("monitor", "probe port='80' root='/a' key='secret' CRM_meta_op_target_rc='0'");
+        bench.complete_metadata(AGENT);
+        bench.exit_agent(exit);
+        let (outputs, entry) = (bench.outputs(), format!("web_last_0 monitor {recorded}"));
+        assert!(outputs.iter().any(|line| line.contains(&entry)), "{outputs:?}");
+    }
+}
+
 /// [CLAIM-19]
 #[test]
 fn a_repeated_start_runs_only_if_the_first_one_has_succeeded() {

@@ -83,6 +83,8 @@ struct Grouper {
 #[derive(Default)]
 struct Boot {
     id: String,
+    /// When the node recorded its first event after a reboot, or 0.
+    began_ms: i64,
     last_entry_ms: i64,
     /// The fault that the cluster was reacting to at that time.
     open_fault: Option<usize>,

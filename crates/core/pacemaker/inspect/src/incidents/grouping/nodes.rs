@@ -22,7 +22,7 @@ impl Grouper {
             self.services.on_node_back(node);
             self.quorate.insert(node.clone(), false);
         }
-        let Boot { id, last_entry_ms, open_fault, targeted } =
+        let Boot { id, began_ms, last_entry_ms, open_fault, targeted } =
             self.boots.entry(node.clone()).or_default();
         let (previous, healthy) = (std::mem::replace(id, boot.into()), *last_entry_ms);
         let race = targeted.filter(|(at, _)| healthy - at <= REACTION_MS && now - at <= REBOOT_MS);
@@ -30,10 +30,11 @@ impl Grouper {
         if previous.is_empty() || boot.is_empty() || previous == boot {
             return;
         }
+        *began_ms = now;
         let is_unnoticed_crash = self.services.is_used(node) && !self.absent.contains_key(node);
         self.services.on_node_reset(now, node, Healthy::at(healthy));
         if is_unnoticed_crash {
-            self.services.on_observer_crash(now, healthy);
+            self.on_unnoticed_crash(now, healthy);
         }
         if is_unnoticed_crash || self.owners.len() < self.services.outage_count() {
             let cause = Cause::NodeRebooted { node: node.clone() };
@@ -46,6 +47,17 @@ impl Grouper {
                 draft
             });
             self.assign_outages(draft);
+        }
+    }
+
+    /// [JOURNAL-7] A node has crashed after `crashed_ms`. Its peers would have recorded the loss, so
+    /// those that have not booted since have gone down too, after their last records.
+    fn on_unnoticed_crash(&mut self, now: i64, crashed_ms: i64) {
+        self.services.on_observer_crash(now, crashed_ms);
+        for (node, boot) in &self.boots {
+            if !boot.id.is_empty() && boot.began_ms <= crashed_ms && !self.services.is_lost(node) {
+                self.services.cut_off(now, node, Healthy::at(boot.last_entry_ms));
+            }
         }
     }
 

@@ -52,3 +52,17 @@ fn the_instance_on_a_node_that_has_not_been_seen_since_a_crash_is_unknown() {
     let states = Vec::from_iter(services.iter().map(|it| (&*it.resource, it.state)));
     assert_eq!(states, [("web", ServiceState::Unknown)]);
 }
+
+/// [JOURNAL-7]
+#[test]
+fn after_a_power_failure_the_outage_on_a_fenced_node_counts_from_its_last_record() {
+    let mut journals = Journals::with_web_on_n2();
+    let boot = |boot: &str| Event::DaemonStarted { daemon: "corosync".into(), boot: boot.into() };
+    ["n1", "n2"].into_iter().for_each(|node| journals.add(-1, node, boot("first")));
+    journals.action_on("db", 0, "n1", "start", ocf::OK);
+    journals.add(100, "n1", boot("second"));
+    journals.fences(110, "n2", true);
+    journals.action(112, "n1", "start", ocf::OK);
+    let mut services = journals.incidents().into_iter().flat_map(|it| it.services);
+    assert_eq!(services.find(|it| it.resource == "web").unwrap().max_ms, Some(112_000));
+}
