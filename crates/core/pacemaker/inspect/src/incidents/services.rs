@@ -169,6 +169,13 @@ impl Services {
         self.services.values().any(|it| it.holders.keys().any(|(name, _)| name == node))
     }
 
+    /// The resources that were serving on a node when it was last seen, and are unknown since.
+    pub(super) fn unreachable_on(&self, node: &str) -> Vec<String> {
+        let held = self.held_by(node).into_iter();
+        held.filter_map(|(_, id, presence)| (presence == Presence::Unreachable).then_some(id))
+            .collect()
+    }
+
     pub(super) fn is_serving(&self, action: &Action) -> bool {
         matches!(self.presence(action, false), Some(Presence::Serving { .. }))
             && !self.fence_devices.contains(&action.resource)

@@ -251,23 +251,26 @@ pub(super) fn another_transition_follows_the_recovery_from_a_failed_role_change(
 /// [CTRL-24]
 #[test]
 fn a_timeout_has_a_fail_count_even_if_its_transition_is_still_running() {
-    let mut kit = executing(&(start(1, 2, "") + &start(2, 2, "") + &start(3, 2, "2")));
-    kit.advance(30);
-    report(&mut kit, 2, "start_0", ExecStatus::Done, ocf::OK);
-    kit.advance(51);
-    assert!(kit.is_action_pending(3));
-    let (_, update) = kit.sent.iter().find(|it| it.1.contains("did not return result")).unwrap();
-    let update = ha_xml::Document::parse(update.as_bytes()).expect("XML");
-    for entry in update.root().descendants().filter(|it| it.is("lrm_rsc_op")) {
-        assert_eq!(
-            entry.attr("op-digest"),
-            Some("f2317cad3d54cec5d7d7aa7d0bf35cf8"),
-            "no parameters"
-        );
-        kit.core.results().on_entry(entry, Some("2"));
+    for (policy, updates) in [("", 1), ("CRM_meta_on_fail='ignore'", 0)] {
+        let mut kit = executing(&(first("start", policy) + &start(2, 2, "") + &start(3, 2, "2")));
+        kit.advance(30);
+        report(&mut kit, 2, "start_0", ExecStatus::Done, ocf::OK);
+        kit.advance(51);
+        assert!(kit.is_action_pending(3));
+        let (_, update) =
+            kit.sent.iter().find(|it| it.1.contains("did not return result")).unwrap();
+        let update = ha_xml::Document::parse(update.as_bytes()).expect("XML");
+        for entry in update.root().descendants().filter(|it| it.is("lrm_rsc_op")) {
+            assert_eq!(
+                entry.attr("op-digest"),
+                Some("f2317cad3d54cec5d7d7aa7d0bf35cf8"),
+                "no parameters"
+            );
+            kit.core.results().on_entry(entry, Some("2"));
+        }
+        kit.run();
+        assert_eq!(kit.count("attrd", &["fail-count-web1#start_0"]), updates);
     }
-    kit.run();
-    assert_eq!(kit.count("attrd", &["fail-count-web1#start_0"]), 1);
 }
 
 /// [CTRL-75]

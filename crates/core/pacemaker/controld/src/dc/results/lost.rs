@@ -1,6 +1,6 @@
 //! The history entry for an action whose result did not arrive.
 
-use cib_status::{Entry, Record, Times};
+use cib_status::{Entry, ON_FAIL, Record, Times};
 use ha_xml::{Document, Escaping};
 use pcmk_types::FeatureSet;
 use pcmk_types::key::op_key;
@@ -9,6 +9,7 @@ use pcmk_types::{ExecStatus, Task};
 use sched_model::digest::escaped_operation_digest;
 use transition::Action;
 
+use crate::dc::transition::ignores_failure;
 use crate::xml::{add, element, set};
 
 const ORIGIN: &str = "controller";
@@ -76,7 +77,10 @@ pub(super) fn timeout_entry(
             migration: ["migrate_source", "migrate_target"].map(|end| action.meta(end)),
             ..Record::pending(&id, &operation, &header.operation, key)
         };
-        record.write(&mut state, resource);
+        let entry = record.write(&mut state, resource);
+        if ignores_failure(action) {
+            set(&mut state, entry, ON_FAIL, &format!("{}:ignore", record.call_id));
+        }
     }
     Some((operation, state))
 }

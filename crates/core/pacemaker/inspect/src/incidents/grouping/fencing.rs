@@ -17,6 +17,8 @@ impl Grouper {
             .or_else(|| self.owner_of(node))
             .or_else(|| self.incident_of_host(node))
             .or_else(|| self.drafts.explain_stop(now, self.services.container_of(node)?))
+            // After a power failure, a node that has not returned is fenced without a recorded loss.
+            .or_else(|| self.services.unreachable_on(node).iter().find_map(|id| self.owner_of(id)))
             .unwrap_or_else(|| {
                 self.add(now, Cause::Fencing { node: node.to_owned(), reason: reason.to_owned() })
             });

@@ -63,6 +63,7 @@ fn after_a_power_failure_the_outage_on_a_fenced_node_counts_from_its_last_record
     journals.add(100, "n1", boot("second"));
     journals.fences(110, "n2", true);
     journals.action(112, "n1", "start", ocf::OK);
-    let mut services = journals.incidents().into_iter().flat_map(|it| it.services);
-    assert_eq!(services.find(|it| it.resource == "web").unwrap().max_ms, Some(112_000));
+    let Incident { services, fenced, .. } = journals.only_incident();
+    assert_eq!(services.iter().find(|it| it.resource == "web").unwrap().max_ms, Some(112_000));
+    assert_eq!(fenced, ["n2"]);
 }
