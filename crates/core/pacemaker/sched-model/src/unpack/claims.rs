@@ -12,8 +12,8 @@ use crate::ids::{NodeIdx, RscIdx};
 use crate::role::Role;
 
 impl Cluster {
-    /// Records the claim in a history, and returns whether the history has no other entry. Such a
-    /// claim is unpacked after the results of all nodes.
+    /// Records the claim in a history, and returns whether the history has no other entry. The claim
+    /// is unpacked after the results of all nodes, unless more than an earlier failure is recorded.
     pub(super) fn note_claim(&mut self, node: NodeIdx, history: &RscHistory) -> bool {
         let claim = history.entries().find_map(|entry| self.histories[entry].claim());
         let Some((claim, name)) = claim.zip(history.id.as_ref()) else { return false };
@@ -21,9 +21,10 @@ impl Cluster {
             return false;
         }
         self.claims.insert(PendingClaim { node, name: Arc::clone(name) });
-        let is_alone = history.entries().len() == 1;
-        self.unread_claims.extend(is_alone.then(|| (node, history.clone(), claim)));
-        is_alone
+        let current = history.entries().filter(|it| !self.histories[*it].is_last_failure);
+        let is_latest = current.count() == 1;
+        self.unread_claims.extend(is_latest.then(|| (node, history.clone(), claim)));
+        history.entries().len() == 1
     }
 
     /// Presumes the claimed resources to be active. Returns whether there were any.
@@ -58,20 +59,29 @@ impl Cluster {
 
     fn unpack_claim(&mut self, node: NodeIdx, history: &RscHistory, claim: ClaimEntry) {
         let Some(name) = history.id.as_deref() else { return };
+        // An earlier failure may have shown the resource as active already.
+        let mut running = self[node].running.iter().copied();
+        if let Some(rsc) = running.find(|rsc| *self.name_in_history(*rsc) == *name) {
+            return self.presume_role(rsc, claim);
+        }
         let found = self.find_for_history(node, name);
         let Some(rsc) = found.or_else(|| self.add_orphan(name, history)) else { return };
         if !self.may_presume(rsc, node, claim) {
             return;
         }
+        self.presume_role(rsc, claim);
+        self.fence_if_lost(rsc, node);
+        self.add_running(rsc, node, false);
+        self.apply_target_role(rsc);
+    }
+
+    fn presume_role(&mut self, rsc: RscIdx, claim: ClaimEntry) {
         let role = match self.top_is_promotable(rsc) {
             true if claim.is_promoted && self.has_vacant_promotion(rsc) => Role::Promoted,
             true => Role::Unpromoted,
             false => Role::Started,
         };
         self[rsc].role = self[rsc].role.max(role);
-        self.fence_if_lost(rsc, node);
-        self.add_running(rsc, node, false);
-        self.apply_target_role(rsc);
     }
 
     /// Whether a claimed resource may be presumed active. A claim can be outdated, so it must not

@@ -36,6 +36,22 @@ fn a_claimed_resource_is_probed_and_not_started_elsewhere() {
     assert_sequence(&moved, &["db_monitor_0", "db_stop_0", "db_start_0"]);
 }
 
+/// [CLAIM-6] The stop of `app` is pending, so its node has sent the claim in place of that entry.
+#[test]
+fn an_earlier_failure_does_not_hide_a_claim_from_the_prerequisite() {
+    let failure = entry("app", "monitor", 7).replace("app_last_0", "app_last_failure_0");
+    let claim = claim("app");
+    let history = failure.replace("</lrm_resource>", &claim[claim.find("<lrm_rsc_op").unwrap()..]);
+    let small = without_probes(2)
+        .primitive("disk", &[("target-role", "Stopped")], "")
+        .primitive("app", &[], "")
+        .constraint("<rsc_order id='o' first='disk' then='app'/>")
+        .ran(0, "disk", "start", 0)
+        .history(1, history)
+        .status(PLANNED);
+    assert_sequence(&small, &["app_monitor_0", "app_stop_0", "disk_stop_0"]);
+}
+
 #[test]
 fn a_claim_does_not_disturb_a_running_instance() {
     let small = TestCluster::of(2).primitive("db", &[], "").ran(0, "db", "start", 0);

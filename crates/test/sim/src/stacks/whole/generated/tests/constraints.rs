@@ -23,6 +23,7 @@ fn the_guarantees_hold_for_constraints_with_roles() {
             31_266,
             "[SCHED-68] a demotion fails with on-fail=block, and the clone has a spare instance",
         ),
+        (33_092, "[CLAIM-6] a new DC finds a pending stop beside an earlier failure"),
         (594_789_096_932, "[MIGRATE-5] a promotion is ordered after an instance that migrates"),
     ] {
         let case = draw::constraints_case(seed, draw::node_count(seed));
