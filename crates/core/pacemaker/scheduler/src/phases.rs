@@ -82,9 +82,9 @@ pub(crate) fn run(
     log_unchanged(cluster, &changes);
 
     // Transition graph.
-    recheck_after_late_recovery(cluster);
     recheck_after_first_monitors(cluster);
-    let (graph, dropped) = create_graph(cluster, &notifications, &claim_probes, &mut tallies);
+    let (mut graph, dropped) = create_graph(cluster, &notifications, &claim_probes, &mut tallies);
+    recheck_after_late_recovery(cluster, &mut graph);
     cluster.log_planned_clearings();
 
     let score_log = score_log.finish(cluster);
@@ -100,7 +100,8 @@ pub(crate) fn run(
 }
 
 /// [SCHED-53] Requests another run if the graph recovers a resource whose failure can expire then.
-fn recheck_after_late_recovery(cluster: &mut Cluster) {
+/// Only the finished graph shows whether an indirect input blocks that recovery (SCHED-40).
+fn recheck_after_late_recovery(cluster: &mut Cluster, graph: &mut Graph) {
     let is_recovered = |rsc: &RscIdx| {
         [Task::Stop, Task::Demote]
             .iter()
@@ -113,6 +114,8 @@ fn recheck_after_late_recovery(cluster: &mut Cluster) {
         && !cluster.actions.latest_first().any(is_fencing)
     {
         cluster.recheck_at(cluster.now + 1);
+        let recheck_by = &mut graph.settings.recheck_by;
+        *recheck_by = cluster.recheck_by.into_iter().chain(*recheck_by).min();
     }
 }
 
