@@ -29,7 +29,7 @@ pub(crate) struct ScoreWalk {
     pub(crate) needs_usable_node: bool,
     /// [SCHED-139] The scores that keep unmanaged resources on their nodes count.
     pub(crate) has_pins: bool,
-    /// A later resource in the walk that is known to change the scores. [`Assigner::adds_nothing`]
+    /// A later resource in the walk that is known to change the scores. `Assigner::adds_nothing`
     /// skips its search until the walk reaches that resource.
     pub(crate) next_contributor: Option<RscIdx>,
 }
