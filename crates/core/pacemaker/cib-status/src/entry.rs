@@ -37,11 +37,12 @@ pub struct ClaimEntry {
 }
 
 /// [CLAIM-17] Whether the entry of a non-recurring action replaces that of a promotion without
-/// showing the instance's role. A failed reload is recorded as a start or a probe.
+/// showing the instance's role. A node records a failed reload as a start or a probe, and the DC
+/// records its timeout as a reload.
 pub fn hides_role(task: &Task, rc: i32) -> bool {
     let shows_state = [ocf::OK, ocf::NOT_RUNNING, ocf::PROMOTED];
     match task {
-        Task::Start | Task::Stop => rc != ocf::OK,
+        Task::Start | Task::Stop | Task::Reload | Task::ReloadAgent => rc != ocf::OK,
         Task::Monitor => !shows_state.contains(&ocf::without_degradation(rc)),
         _ => false,
     }

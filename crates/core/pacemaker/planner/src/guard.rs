@@ -128,6 +128,14 @@ impl Guard {
         }
     }
 
+    /// Whether the instance of an action may be promoted on the action's node.
+    pub fn may_be_promoted(&self, action: &Action) -> bool {
+        instance_of(action).is_some_and(|(rsc, node)| {
+            let mut holders = self.holders.get(clone_strip(rsc)).into_iter().flatten();
+            holders.any(|holder| holder.is(rsc, node) && holder.is_promoted)
+        })
+    }
+
     pub(crate) fn has(&self, holder: &Holder) -> bool {
         self.holders.get(clone_strip(&holder.rsc)).is_some_and(|all| all.contains(holder))
     }

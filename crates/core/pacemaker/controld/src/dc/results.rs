@@ -201,7 +201,9 @@ impl Results<'_> {
         }
         // Without an entry in the CIB, the scheduler would still see the action as pending.
         let key = self.transition.key_of(&action);
-        let entry = lost::timeout_entry(&action, &key, self.fsm.feature_set(), self.rt.epoch_s());
+        let is_promoted = self.transition.may_be_promoted(&action);
+        let (feature_set, now_s) = (self.fsm.feature_set(), self.rt.epoch_s());
+        let entry = lost::timeout_entry(&action, &key, is_promoted, feature_set, now_s);
         if let Some((operation, state)) = entry {
             let description = format!("Recording the timeout of {operation}");
             self.cib.update(self.rt, CibRequest::modify("status", &state), description);

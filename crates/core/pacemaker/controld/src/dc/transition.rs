@@ -171,6 +171,11 @@ impl Transition {
         activating.filter_map(|action| Some((target(action), &*action.resource.as_ref()?.id)))
     }
 
+    /// [CLAIM-17] Whether an action's instance may be promoted, after the results so far.
+    pub(crate) fn may_be_promoted(&self, action: &Action) -> bool {
+        self.current.as_ref().is_some_and(|run| run.guard.may_be_promoted(action))
+    }
+
     pub(crate) fn has_holds(&self) -> bool {
         !self.doubts.holds().is_empty()
     }

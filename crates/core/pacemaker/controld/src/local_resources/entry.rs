@@ -143,7 +143,8 @@ impl EntryWriter<'_> {
             digest: Some(&escaped_operation_digest(all, self.escaping(op))),
         };
         let entry = record.write(xml.document_mut(), history);
-        let is_of_promotable = op.meta("promoted_max").is_some();
+        // The stop of a removed resource has none of its clone's meta-attributes.
+        let is_of_promotable = self.is_promoted || op.meta("promoted_max").is_some();
         let is_result = op.status.is_some() && op.interval_ms == 0;
         if is_of_promotable && is_result && cib_status::hides_role(task, op.exit) {
             xml.set_on(entry, MAY_BE_PROMOTED, &self.is_promoted.to_string());

@@ -105,8 +105,10 @@ impl LocalResources {
             self.entry_writer(agent, op, ORIGIN).add_last(xml, resource, op);
         }
         let recurring = record.into_iter().flat_map(|record| &record.recurring);
-        let pending =
-            pending.iter().copied().filter(|op| last.is_none() && !shows_claim || !hides_role(op));
+        let pending = pending
+            .iter()
+            .copied()
+            .filter(|op| last.is_none() && !shows_claim || !replaces_more_than_it_shows(op));
         for op in recurring.chain(pending) {
             let writer = self.entry_writer(agent, op, ORIGIN);
             match record.is_some_and(|record| record.is_displaced(op)) {
@@ -193,7 +195,7 @@ impl LocalResources {
 
 /// [LRM-2] Whether a pending entry would replace the last result with less information. For
 /// example, a resource keeps its role until its demotion or stop has completed.
-fn hides_role(op: &Op) -> bool {
+fn replaces_more_than_it_shows(op: &Op) -> bool {
     let shows_role =
         matches!(op.action, Task::Start | Task::Promote | Task::MigrateTo | Task::MigrateFrom);
     op.interval_ms == 0 && !shows_role

@@ -24,6 +24,8 @@ pub(crate) struct ResourceHistory {
     pub(crate) last_call: i32,
     /// The parameters that the agent has last accepted.
     pub(crate) started_with: Option<Parameters>,
+    /// Whether the last non-recurring action other than a reload has left the instance promoted.
+    pub(crate) is_promoted: bool,
 }
 
 impl ResourceHistory {
@@ -39,15 +41,9 @@ impl ResourceHistory {
 
     /// [LRM-15] Whether the result is a successful reload of a promoted instance.
     pub(crate) fn keeps_promotion(&self, result: &Op) -> bool {
-        let has_succeeded = |op: &Op| op.status == Some(ExecStatus::Done) && op.exit == ocf::OK;
-        let is_promoted = self.last.as_ref().is_some_and(|last| match last.action {
-            Task::Promote => has_succeeded(last),
-            Task::Monitor => matches!(last.exit, ocf::PROMOTED | ocf::DEGRADED_PROMOTED),
-            _ => last.keeps_promotion && !mutant::active("LRM-15/weaken"),
-        });
         result.action.is_reload()
             && has_succeeded(result)
-            && is_promoted
+            && self.is_promoted
             && !mutant::active("LRM-15/remove")
     }
 
@@ -124,6 +120,11 @@ impl ResourceHistory {
         }
         if op.interval_ms == 0 && !op.is_cancelled() {
             self.last = Some(op.clone());
+            self.is_promoted = match op.action {
+                Task::Promote => has_succeeded(op),
+                Task::Monitor => matches!(op.exit, ocf::PROMOTED | ocf::DEGRADED_PROMOTED),
+                _ => op.action.is_reload() && self.is_promoted && !mutant::active("LRM-15/weaken"),
+            };
             let starts = [Task::Start, Task::Reload, Task::ReloadAgent, Task::Monitor];
             // A probe expects an inactive resource, so finding an active one counts as a failure.
             if (starts.contains(&op.action) && !op.has_failed()) || found_active(op) {
@@ -141,6 +142,10 @@ impl ResourceHistory {
     fn drop_recurring(&mut self, op: &Op) {
         self.recurring.retain(|other| other.op_key() != op.op_key());
     }
+}
+
+fn has_succeeded(op: &Op) -> bool {
+    op.status == Some(ExecStatus::Done) && op.exit == ocf::OK
 }
 
 /// Whether a monitor found the resource active in any role.

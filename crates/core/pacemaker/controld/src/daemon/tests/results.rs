@@ -273,6 +273,30 @@ fn a_timeout_has_a_fail_count_even_if_its_transition_is_still_running() {
     }
 }
 
+/// [CLAIM-17] [CTRL-24]
+#[test]
+fn the_entry_of_a_timeout_has_the_role_and_the_digest_of_the_parameters() {
+    for (last, task, expected) in
+        [("promote", "stop", "true"), ("promote", "reload", "true"), ("demote", "stop", "false")]
+    {
+        let mut kit = Kit::idle_dc();
+        kit.states = format!(
+            "<node_state id='2' uname='n2' in_ccm='5' crmd='5' join='member'><lrm><lrm_resources>\
+             <lrm_resource id='web1'><lrm_rsc_op id='web1_last_0' operation='{last}' interval='0' \
+             rc-code='0' op-status='0' call-id='3'/></lrm_resource></lrm_resources></lrm></node_state>"
+        );
+        kit.plan(&plan(50, &first(task, "CRM_meta_promoted_max='1' port='80'")));
+        kit.advance(81);
+        let (_, update) =
+            kit.sent.iter().find(|it| it.1.contains("did not return result")).unwrap();
+        let update = ha_xml::Document::parse(update.as_bytes()).expect("XML");
+        let entry = update.root().descendants().find(|it| it.is("lrm_rsc_op")).unwrap();
+        assert_eq!(entry.attr("may-be-promoted"), Some(expected), "{task} after {last}");
+        // The MD5 sum of `<parameters port="80"/>` between a space and a newline.
+        assert_eq!(entry.attr("op-digest"), Some("a0d9bead8ea0934bc3bfeff28e5fbe07"));
+    }
+}
+
 /// [CTRL-75]
 #[test]
 fn a_large_cluster_calculates_once_for_a_failure_and_its_fail_count() {

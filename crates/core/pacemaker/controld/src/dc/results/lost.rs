@@ -1,6 +1,6 @@
 //! The history entry for an action whose result did not arrive.
 
-use cib_status::{Entry, ON_FAIL, Record, Times};
+use cib_status::{Entry, MAY_BE_PROMOTED, ON_FAIL, Record, Times};
 use ha_xml::{Document, Escaping};
 use pcmk_types::FeatureSet;
 use pcmk_types::key::op_key;
@@ -23,10 +23,11 @@ pub(super) fn is_timeout_entry(entry: Entry<'_>) -> bool {
 }
 
 /// The operation key of `action`, and a `<node_state>` that records it as timed out. Returns
-/// `None` for actions that have no history.
+/// `None` for actions that have no history. `is_promoted` is the instance's role before the action.
 pub(super) fn timeout_entry(
     action: &Action,
     key: &str,
+    is_promoted: bool,
     feature_set: FeatureSet,
     time_s: i64,
 ) -> Option<(String, Document)> {
@@ -49,6 +50,9 @@ pub(super) fn timeout_entry(
         _ if interval > 0 => vec![failure],
         _ => vec![format!("{}_last_0", rsc.id), failure],
     };
+    let hides_role = (is_promoted || action.meta("promoted_max").is_some())
+        && interval == 0
+        && cib_status::hides_role(&header.operation, ocf::UNKNOWN_ERROR);
     let router = header.router.as_deref().unwrap_or(&node.name);
     let reason = format!("Controller on {router} did not return result in time");
     let mut state = element("node_state", &[("id", &node.uuid), ("uname", &node.name)]);
@@ -78,6 +82,9 @@ pub(super) fn timeout_entry(
             ..Record::pending(&id, &operation, &header.operation, key)
         };
         let entry = record.write(&mut state, resource);
+        if hides_role {
+            set(&mut state, entry, MAY_BE_PROMOTED, &is_promoted.to_string());
+        }
         if ignores_failure(action) {
             set(&mut state, entry, ON_FAIL, &format!("{}:ignore", record.call_id));
         }

@@ -473,6 +473,20 @@ pub(super) fn a_reload_keeps_the_role_in_the_history() {
     }
 }
 
+/// [LRM-15] With `on-fail=ignore`, no recovery follows the failed reload.
+#[test]
+fn a_reload_keeps_the_promoted_role_after_a_failed_reload() {
+    let mut bench = Bench::new().running();
+    bench.execute("promote", "");
+    bench.exit_agent(0);
+    for (port, code) in [(81, 1), (82, 0)] {
+        bench.execute("reload", &format!("port='{port}'"));
+        bench.complete_metadata(AGENT);
+        bench.exit_agent(code);
+    }
+    assert_eq!(bench.outputs().pop(), Some(format!("cib web_last_0 promote 0:0 {LISTS}")));
+}
+
 /// [LRM-13]
 #[test]
 fn a_stop_does_not_get_the_parameters_that_a_start_rejected() {
