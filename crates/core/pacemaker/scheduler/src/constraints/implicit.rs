@@ -88,12 +88,14 @@ impl ImplicitConstraints<'_> {
             ORDERED | IMPLIES | OrderingFlags::INTERMEDIATE_STOP,
         );
         if self.cluster.top_is_promotable(rsc) || self.cluster[rsc].role > Role::Unpromoted {
-            self.order_own(
-                rsc,
-                Task::Demote,
-                Task::Stop,
-                OrderingFlags::PROMOTED_THEN_IMPLIES_FIRST,
-            );
+            let mut relation = OrderingFlags::PROMOTED_THEN_IMPLIES_FIRST;
+            // [SCHED-19] All instances of a removed clone are one orphan, and the promoted one may
+            // be on a node that this partition cannot fence.
+            let is_cut_off = self.cluster.verdict.is_planned && !self.cluster.quorate;
+            if is_cut_off && self.cluster[rsc].is(RscFlags::REMOVED) {
+                relation |= OrderingFlags::IF_ON_SAME_NODE;
+            }
+            self.order_own(rsc, Task::Demote, Task::Stop, relation);
             self.order_own(rsc, Task::Start, Task::Promote, BLOCKS);
         }
         let cancels = OrderingFlags::IF_ON_SAME_NODE | OrderingFlags::THEN_CANCELS_FIRST;
@@ -335,6 +337,9 @@ impl ImplicitConstraints<'_> {
     /// Orders the promotions and demotions of the instances with the clone's pseudo-actions.
     fn order_promotion(&mut self, clone: RscIdx, ordered: bool) {
         self.order_promotable_restart(clone);
+        for former in self.former_anonymous_instances(clone) {
+            self.order_tasks(former, Task::Stop, clone, Task::Promote, BLOCKS);
+        }
         let mut previous: Option<RscIdx> = None;
         for instance in self.cluster[clone].children.clone() {
             let last = previous.filter(|_| ordered);
@@ -351,6 +356,21 @@ impl ImplicitConstraints<'_> {
             }
             previous = Some(instance);
         }
+    }
+
+    /// [SCHED-130] The orphans that stand for a unique clone's promoted instances from the time when
+    /// it was anonymous. They count for `promoted-max` until they have stopped.
+    fn former_anonymous_instances(&self, clone: RscIdx) -> Vec<RscIdx> {
+        let cluster = &*self.cluster;
+        let is_former = |rsc: &RscIdx| {
+            cluster[*rsc].is(RscFlags::REMOVED)
+                && cluster[*rsc].role == Role::Promoted
+                && cluster
+                    .find(&format!("{}:0", cluster[*rsc].id))
+                    .is_some_and(|instance| cluster.uber_parent(instance) == clone)
+        };
+        let candidates = cluster.top_level.iter().copied().filter(|_| cluster.verdict.is_planned);
+        candidates.filter(is_former).collect()
     }
 
     fn order_promotable_restart(&mut self, rsc: RscIdx) {

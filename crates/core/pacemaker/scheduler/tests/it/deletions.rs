@@ -1,6 +1,6 @@
 //! Removed resources, and the deletions of histories with `remove-after-stop`.
 
-use crate::cluster::{TestCluster, primitive};
+use crate::cluster::{LOST, TestCluster, entry, primitive};
 use crate::orders::is_sequence;
 use crate::planned::{PLANNED, collective, without_probes};
 
@@ -70,5 +70,36 @@ fn a_removed_clone_is_demoted_only_where_it_is_promoted() {
         assert_eq!(of("", "_demote_").len(), 2);
         assert_eq!(of(PLANNED, "_demote_"), [demotion]);
         assert_eq!(of(PLANNED, "_stop_").len(), 2);
+    }
+}
+
+/// [SCHED-19]
+#[test]
+fn a_removed_clone_stops_without_quorum_although_its_promoted_node_is_lost() {
+    let small = without_probes(2).fencing().without_quorum().state(0, LOST);
+    let small = small.resource("<primitive id='power' class='stonith' type='fence_x'/>");
+    let small = small.ran(0, "db", "promote", 0).ran(1, "db", "start", 0).status(PLANNED);
+    assert!(small.actions().contains(&"db_stop_0 two".to_owned()));
+}
+
+/// [SCHED-130]
+#[test]
+fn a_clone_that_has_become_unique_is_promoted_after_the_stop_of_its_former_promoted_instance() {
+    let small = |former: String| {
+        let meta = [("promotable", "true"), ("globally-unique", "true")];
+        without_probes(2)
+            .resource(&collective("clone", "dbs", &meta, &primitive("db", &[], "")))
+            .history(0, former)
+            .ran(1, "db:0", "start", 0)
+            .attribute(1, "master-db:0", "100")
+            .status(PLANNED)
+    };
+    assert!(is_sequence(&small(entry("db", "promote", 0)), &["db_stop_0", "db:0_promote_0"]));
+    for (may_be_promoted, is_promoted) in [(true, false), (false, true)] {
+        let attribute = format!("may-be-promoted='{may_be_promoted}' interval=");
+        let small = small(entry("db", "stop", 1).replace("interval=", &attribute));
+        assert_eq!(small.actions().contains(&"db:0_promote_0 two".to_owned()), is_promoted);
+        let explanation = crate::summaries::text(&small, "db:0").concat();
+        assert_eq!(explanation.contains("the stop of db, which is not possible"), !is_promoted);
     }
 }
