@@ -13,6 +13,7 @@ use crate::late_arrivals::{PendingMigration, pending_arrivals, pending_migration
 use crate::notable::Notable;
 use crate::reach::{Constraints, Permitted};
 use crate::remotes::Remotes;
+use crate::requests::Requests;
 use crate::{guests, leases, members, readdressed, unreachable};
 
 /// What the history leaves open about members without a controller and remote nodes without a host.
@@ -38,6 +39,7 @@ impl Doubts {
         unpack_options: UnpackOptions,
         unseen: BTreeSet<String>,
         permitted: &mut Permitted,
+        requests: &Requests,
     ) -> Self {
         let constraints = Constraints::new(cib, unpack_options);
         let mut verdict = members::verdict(cib.root(), &constraints);
@@ -53,8 +55,13 @@ impl Doubts {
             verdict.banned.insert(node.to_owned(), banned.clone());
             banned
         };
-        let remotes =
-            Remotes::read(cib.root(), unseen, &unreachable.assumed_empty, &mut banned_from);
+        let remotes = Remotes::read(
+            cib.root(),
+            unseen,
+            &unreachable.assumed_empty,
+            requests,
+            &mut banned_from,
+        );
         permitted.retain(|node| remotes.has_no_host(node));
         verdict.holds.extend(remotes.holds(members::unprobed(cib.root())));
         let dc = cluster_nodes(cib.root()).find(|it| Some(it.id()) == cib.root().attr("dc-uuid"));
@@ -162,6 +169,7 @@ impl Doubts {
             UnpackOptions::default(),
             BTreeSet::new(),
             &mut Permitted::default(),
+            &Requests::default(),
         )
     }
 }

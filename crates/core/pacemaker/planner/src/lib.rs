@@ -28,6 +28,7 @@ mod placeholders;
 mod reach;
 mod readdressed;
 mod remotes;
+mod requests;
 pub mod simulation;
 mod status;
 mod stranded;
@@ -39,6 +40,7 @@ mod unseen;
 mod unseen_guests;
 mod version;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 pub use cib_status::{Held, Hold};
@@ -93,6 +95,8 @@ pub const MUTANTS: &[&str] = &[
     "REM-16/weaken",
     "REM-36/remove",
     "REM-36/weaken",
+    "REM-38/remove",
+    "REM-38/weaken",
 ];
 
 /// A scheduler input, and what the DC needs to execute the resulting graph.
@@ -116,6 +120,7 @@ pub struct Planner {
     unseen: unseen::UnseenRemotes,
     failures: clock_skew::SeenFailures,
     permitted: reach::Permitted,
+    requests: requests::Requests,
     notable: Notable,
     /// The instances that the guard has found in the way of an action.
     contradicted: Vec<corrections::Contradicted>,
@@ -126,6 +131,12 @@ impl Planner {
     /// no success reported. The CIB may lack even its pending entry.
     pub fn note_unconfirmed(&mut self, node: &str, rsc: &str) {
         self.permitted.allow(node, rsc);
+        self.requests.note_unconfirmed(node, rsc);
+    }
+
+    /// [REM-38] Sets the IDs of the cluster nodes that have listed their pending actions at the join.
+    pub fn set_complete_hosts(&mut self, ids: BTreeSet<String>) {
+        self.requests.set_complete_hosts(ids);
     }
 
     /// Turns a CIB into the scheduler's input.
@@ -162,8 +173,7 @@ impl Planner {
             .histories(cib.root())
             .flat_map(History::entries)
             .any(|entry| entry.task().is_migration());
-        let mut doubts =
-            Doubts::read(&cib, &self.notable, unpack_options, unseen, &mut self.permitted);
+        let mut doubts = self.read_doubts(&cib, unpack_options, options, unseen);
         if options.fencing_enabled && !is_frozen {
             doubts.add_holds(lost_probes::holds(cib.root(), &self.notable));
         }
@@ -211,6 +221,24 @@ impl Planner {
             doubts.hold_fencing_of(&connection_hosts::hosted_elsewhere(input.root(), &doubts));
         }
         (input, doubts)
+    }
+
+    fn read_doubts(
+        &mut self,
+        cib: &Document,
+        unpack_options: UnpackOptions,
+        options: &ClusterOptions,
+        unseen: BTreeSet<String>,
+    ) -> Doubts {
+        let Self { notable, permitted, requests, .. } = self;
+        let needs_quorum =
+            !matches!(options.no_quorum, NoQuorumPolicy::Freeze | NoQuorumPolicy::Ignore);
+        requests.update(
+            cib.root(),
+            notable,
+            needs_quorum && is_true(cib.root().attr("have-quorum")),
+        );
+        Doubts::read(cib, notable, unpack_options, unseen, permitted, requests)
     }
 
     /// Adjusts times and digests, also those of the entries that the corrections have added, and
@@ -300,7 +328,7 @@ fn options_of(cib: &Document, unpack_options: UnpackOptions) -> ClusterOptions {
 #[cfg(all(test, debug_assertions))]
 #[test]
 fn every_mutant_is_found() {
-    let rules: [fn(); 15] = [
+    let rules: [fn(); 17] = [
         migrations::tests::an_earlier_arrival_does_not_answer_a_new_departure,
         corrections::tests::a_failed_probe_counts_as_not_running,
         expiry::tests::a_failure_does_not_expire_before_its_recovery,
@@ -314,6 +342,8 @@ fn every_mutant_is_found() {
         migrations::tests::a_resource_may_run_on_its_lost_target,
         readdressed::tests::a_new_address_is_not_connected_while_resources_may_run_at_the_former,
         remotes::tests::an_unprobed_resource_waits_while_its_remote_node_has_no_host,
+        requests::tests::a_resource_waits_if_another_dc_may_have_started_it,
+        requests::tests::an_unconfirmed_request_counts_until_the_next_probe,
         unprobed_targets::tests::a_migration_reaches_a_target_without_a_history,
         unprobed::tests::only_an_idle_node_with_missing_probes_is_unseen,
     ];

@@ -9,6 +9,7 @@ use sansio::mutant;
 
 use crate::members::ids;
 use crate::placeholders;
+use crate::requests::Requests;
 use crate::status::{connections, is_current_failed_start, is_unprobed, running_on};
 
 #[derive(Debug, Default)]
@@ -36,6 +37,7 @@ impl Remotes {
         cib: NodeRef<'_>,
         unseen: BTreeSet<String>,
         unreachable: &BTreeSet<String>,
+        requests: &Requests,
         banned_from: &mut dyn FnMut(&str) -> BTreeSet<String>,
     ) -> Self {
         let may_run = |node: &NodeState<'_>| {
@@ -56,7 +58,8 @@ impl Remotes {
         let mut found = Self { placeholders: placeholders::find(cib, &hosted), ..Self::default() };
         for node in lost {
             let has_connection = connections(cib).any(|id| id == node.id());
-            let hostless = Hostless::new(node, has_connection, banned_from(node.id()));
+            let absent = &banned_from(node.id()) | &requests.known_stopped(node);
+            let hostless = Hostless::new(node, has_connection, absent);
             found.hostless.insert(node.id().to_owned(), hostless);
         }
         for node in unseen.into_iter().filter(|node| !running.contains(node.as_str())) {
@@ -132,16 +135,17 @@ impl Remotes {
 }
 
 impl Hostless {
-    fn new(node: NodeState<'_>, has_connection: bool, banned: BTreeSet<String>) -> Self {
+    /// `absent` are the primitives that cannot be active on the node.
+    fn new(node: NodeState<'_>, has_connection: bool, absent: BTreeSet<String>) -> Self {
         // A guest ends with its container, so REM-9's wait for the reconnect is enough.
         let awaits_probes = has_connection
             && (node.is_member() || was_stopped_unprobed(node))
             && !mutant::active("REM-8/remove");
         let unprobed = node.histories().filter(|history| awaits_probes && is_unprobed(*history));
-        let unprobed = &ids(unprobed) - &banned;
+        let unprobed = &ids(unprobed) - &absent;
         let suspects = match node.histories().next() {
-            Some(_) => Selection::Only(&ids(node.histories().filter(is_installed)) - &banned),
-            None => Selection::AllExcept(banned),
+            Some(_) => Selection::Only(&ids(node.histories().filter(is_installed)) - &absent),
+            None => Selection::AllExcept(absent),
         };
         Self { suspects, unprobed }
     }

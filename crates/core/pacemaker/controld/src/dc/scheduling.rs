@@ -139,6 +139,9 @@ impl Scheduler<'_> {
         for (node, rsc) in self.transition.unconfirmed_on_remotes() {
             self.planner.note_unconfirmed(node, rsc);
         }
+        let hosts = cib_status::cluster_nodes(observed.cib.root()).map(|node| node.id());
+        let hosts = hosts.filter(|id| self.nodes.lists_pending_actions(id));
+        self.planner.set_complete_hosts(hosts.map(str::to_owned).collect());
         let mut input = self.planner.prepare(observed.cib, unpack_options);
         if fallback == Some(FencingCause::UncleanMember) {
             sched_input::hold_fencing_of_members(&mut input.cib);

@@ -15,6 +15,8 @@ const HUNTS: &[(&str, RemoteDraw)] = &[
     ("REM-3/weaken", faults::kill),
     ("REM-9/remove", races::start_goes_unrecorded),
     ("REM-9/weaken", races::start_goes_unrecorded),
+    ("REM-38/remove", races::only_the_dc_knows_of_a_start),
+    ("REM-38/weaken", races::start_goes_unrecorded),
     ("RMD-1/remove", leave_slowly),
 ];
 

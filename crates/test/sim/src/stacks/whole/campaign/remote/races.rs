@@ -57,6 +57,20 @@ fn host_lost_before_probes(maker: &mut FaultGenerator, remote: Node, at: u64) {
 /// is the DC's controller, which alone knew of that start. The resource is then banned from the
 /// node, which is unreachable for a while.
 pub(super) fn start_goes_unrecorded(maker: &mut FaultGenerator, remote: Node, at: u64) {
+    let lost = hide_start(maker, remote, at);
+    maker.add(lost, Fault::LoseIn(CONTROLLER, "S_TRANSITION_ENGINE", CrashKind::Process));
+    lose_host(maker, remote, lost);
+}
+
+/// As [`start_goes_unrecorded`], but the DC survives unless it is the host.
+pub(super) fn only_the_dc_knows_of_a_start(maker: &mut FaultGenerator, remote: Node, at: u64) {
+    let lost = hide_start(maker, remote, at);
+    lose_host(maker, remote, lost);
+}
+
+/// Moves a resource to the remote node while its host's CIB manager is paused. Returns a time at
+/// which that start has completed.
+fn hide_start(maker: &mut FaultGenerator, remote: Node, at: u64) -> u64 {
     if maker.rng.chance(500) {
         maker.add(at, Fault::OnHost(remote, HostFault::Order(format!("move {remote}"))));
     }
@@ -69,7 +83,11 @@ pub(super) fn start_goes_unrecorded(maker: &mut FaultGenerator, remote: Node, at
     maker.add(pause, Fault::OnHost(remote, HostFault::Pause("pacemaker-based")));
     let lost = returns + 3 * SECOND;
     maker.add(lost, Fault::Agents([0; 4], HEALTHY_AGENT_NS));
-    maker.add(lost, Fault::LoseIn(CONTROLLER, "S_TRANSITION_ENGINE", CrashKind::Process));
+    lost
+}
+
+/// Kills the host, and keeps the other nodes from reaching the remote node for 10 s.
+fn lose_host(maker: &mut FaultGenerator, remote: Node, lost: u64) {
     maker.add(lost, Fault::OnHost(remote, HostFault::Kill));
     ban_from(maker, remote, lost + SECOND / 2);
     on_cluster_nodes(maker, lost, |node| Fault::OneWay(node, remote));
