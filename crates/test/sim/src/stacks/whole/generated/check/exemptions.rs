@@ -288,6 +288,14 @@ const EXEMPTIONS: &[Exemption] = &[
         scope: Scope::Cluster,
         applies: has_escalated,
     },
+    // That node then counts as lost, so its resources are recovered even if it is not fenced.
+    Exemption {
+        gives_up: COUNTS,
+        scope: Scope::Itself,
+        applies: |truth, it| {
+            skips_fencing(it) && has_escalated(truth, it) && truth.left_behind.contains(it.id())
+        },
+    },
     // The instances of a deleted clone count as one resource, to which only the defaults apply.
     Exemption {
         gives_up: &[Orphan, Shutdown],
