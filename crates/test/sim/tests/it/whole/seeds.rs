@@ -75,7 +75,9 @@ fn rare_incidents_get_true_reports() {
 /// [JOURNAL-9] Faults of remote nodes, guests, their hosts and their containers.
 #[test]
 fn incidents_on_remote_nodes_get_true_reports() {
-    for seed in [222_002, 222_062, 222_066, 222_192, 222_246, 222_713] {
+    let faults = [222_002, 222_062, 222_066, 222_192, 222_246, 222_713];
+    let shutdowns_and_failed_migrations = [228_227, 228_281, 229_348, 229_772, 229_938, 230_634];
+    for seed in faults.into_iter().chain(shutdowns_and_failed_migrations) {
         let summary = campaign(&Generated::Incidents, seed, CampaignExtent::Seeds(1), None, |_| {});
         assert_eq!(summary.failed, []);
     }

@@ -418,6 +418,19 @@ fn a_held_promotion_names_the_member() {
 }
 
 #[test]
+fn a_fail_count_announces_no_restarts_if_a_monitor_only_demotes() {
+    for (policy, restarts) in [("restart", true), ("demote", false)] {
+        let op =
+            format!("<op id='p' name='monitor' interval='9s' role='Promoted' on-fail='{policy}'/>");
+        let staged = Staged::running(&clone("db", "promotable=true target-role=Unpromoted"), "");
+        let staged = staged.with("operations", &op).failed("db").settled();
+        let text = staged.why("db:0") + &staged.why("db:1");
+        assert!(text.contains("failed"), "{text}");
+        assert_eq!(text.contains("each failure restarts it"), restarts, "{text}");
+    }
+}
+
+#[test]
 fn a_promotion_follows_the_failure_of_a_dependent() {
     let with = "<rsc_colocation id='c' rsc='g' with-rsc='db-clone' with-rsc-role='Promoted' score='INFINITY'/>";
     let resources = clone("db", "promotable=true") + &group("migration-threshold=1");
