@@ -40,6 +40,7 @@ pub(crate) struct Options {
     pub(crate) transition_delay: Duration,
     pub(crate) node_pending_timeout: Duration,
     pub(crate) shutdown_lock: bool,
+    pub(crate) start_failure_is_fatal: bool,
     pub(crate) fencing_max_attempts: u32,
     /// `fence-reaction` is `panic`.
     pub(crate) panics_when_fenced: bool,
@@ -94,6 +95,7 @@ impl Options {
             transition_delay: read.duration(&spec::TRANSITION_DELAY),
             node_pending_timeout: read.duration(&spec::NODE_PENDING_TIMEOUT),
             shutdown_lock: read.boolean(&spec::SHUTDOWN_LOCK),
+            start_failure_is_fatal: read.boolean(&spec::START_FAILURE_IS_FATAL),
             fencing_max_attempts: read.positive(&spec::STONITH_MAX_ATTEMPTS),
             panics_when_fenced: read.choice(&spec::FENCE_REACTION) == "panic",
             panics_without_quorum: matches!(quorum_policy, "suicide" | "fence"),

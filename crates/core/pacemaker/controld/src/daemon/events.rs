@@ -319,8 +319,14 @@ impl Controller {
         match event {
             AttrdEvent::Unreachable { reason } => self.on_attrd_unreachable(&reason),
             AttrdEvent::Value { attribute, value } if self.fsm.is_dc() => {
-                let Self { transition, rt, attrd, .. } = self;
-                transition.missed_failures.on_value(rt, attrd, &attribute, value.as_deref());
+                let Self { transition, rt, attrd, options, .. } = self;
+                transition.missed_failures.on_value(
+                    rt,
+                    attrd,
+                    options,
+                    &attribute,
+                    value.as_deref(),
+                );
             }
             AttrdEvent::Value { .. } => {}
         }

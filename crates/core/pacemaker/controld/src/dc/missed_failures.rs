@@ -1,14 +1,15 @@
-//! [CTRL-91] Counts the monitor failures that were recorded during an election or a join.
+//! [CTRL-91] Counts the failures that were recorded during an election or a join.
 
 use std::collections::BTreeMap;
 
 use cib_status::{Entry, History};
 use ha_xml::NodeRef;
 use pcmk_types::key::parse_op_key;
-use pcmk_types::{ExecStatus, ocf};
+use pcmk_types::{ExecStatus, Task, ocf};
 use sansio::edge::Level;
 
 use crate::links::attrd::{AttrdLink, Attribute};
+use crate::options::Options;
 use crate::runtime::Runtime;
 
 const LAST_FAILURE: &str = "last-failure-";
@@ -27,6 +28,7 @@ pub(crate) struct MissedFailures {
 #[derive(Debug)]
 struct Failure {
     is_remote: bool,
+    task: Task,
     time_s: i64,
 }
 
@@ -48,9 +50,9 @@ impl MissedFailures {
         }
         self.candidates.clear();
         for node in cib_status::nodes(cib).filter(|node| node.is_member()) {
-            for (name, time_s) in node.histories().flat_map(failed_monitors) {
+            for (name, task, time_s) in node.histories().flat_map(current_failures) {
                 let attribute = Attribute { node: node.name().to_owned(), name };
-                let failure = Failure { is_remote: node.is_remote(), time_s };
+                let failure = Failure { is_remote: node.is_remote(), task, time_s };
                 let known = self.candidates.entry(attribute).or_insert(failure);
                 known.time_s = known.time_s.max(time_s);
             }
@@ -64,10 +66,13 @@ impl MissedFailures {
         &mut self,
         rt: &mut Runtime,
         attrd: &mut AttrdLink,
+        options: &Options,
         attribute: &Attribute,
         value: Option<&str>,
     ) {
-        let Some(Failure { is_remote, time_s }) = self.candidates.remove(attribute) else { return };
+        let Some(Failure { is_remote, task, time_s }) = self.candidates.remove(attribute) else {
+            return;
+        };
         let stored = value.and_then(|text| text.parse().ok());
         if stored.max(self.sent.get(attribute).copied()) >= Some(time_s) {
             return;
@@ -76,7 +81,9 @@ impl MissedFailures {
         let operation = name.strip_prefix(LAST_FAILURE).unwrap_or(name);
         let text = format!("Counting a failure of {operation} on {node} that no DC has counted");
         rt.log(Level::Notice, text);
-        attrd.set_on(rt, node, is_remote, &format!("fail-count-{operation}"), Some("value++"));
+        let is_fatal = task == Task::Stop || task == Task::Start && options.start_failure_is_fatal;
+        let count = if is_fatal { "INFINITY" } else { "value++" };
+        attrd.set_on(rt, node, is_remote, &format!("fail-count-{operation}"), Some(count));
         // The node's clock may be ahead, and the next DC must not count the failure again.
         let time_s = rt.epoch_s().max(time_s);
         attrd.set_on(rt, node, is_remote, name, Some(&time_s.to_string()));
@@ -84,18 +91,27 @@ impl MissedFailures {
     }
 }
 
-/// The `last-failure` attribute and the time of each recurring operation that has failed since the
-/// resource's last action. After a join, only the entry of the last failure shows that.
-fn failed_monitors(history: History<'_>) -> impl Iterator<Item = (String, i64)> {
+/// The `last-failure` attribute, the task and the time of each failure that has a fail count, and
+/// that no other action has followed.
+fn current_failures(history: History<'_>) -> impl Iterator<Item = (String, Task, i64)> {
     let last_call = history.last_action().map_or(Some(0), Entry::call_id);
     let is_current = move |entry: &Entry<'_>| {
         last_call.zip(entry.call_id()).is_some_and(|(last, call)| call >= last)
     };
-    let failures = history.entries().filter(|entry| entry.is_recurring() && has_failed(*entry));
+    let failures = history.entries().filter(|entry| is_counted(*entry) && has_failed(*entry));
     failures.filter(is_current).filter_map(|entry| {
         let (resource, task, interval) = parse_op_key(entry.key())?;
-        Some((format!("{LAST_FAILURE}{resource}#{task}_{interval}"), entry.changed_s()?))
+        Some((format!("{LAST_FAILURE}{resource}#{task}_{interval}"), task, entry.changed_s()?))
     })
+}
+
+/// Whether a failure in this entry has a fail count. A cleanup leaves a failed action as the last
+/// action, so only the entry of the last failure shows that it has not been cleared.
+fn is_counted(entry: Entry<'_>) -> bool {
+    let changes_state =
+        [Task::Start, Task::Stop, Task::Promote, Task::Demote].contains(&entry.task());
+    entry.is_recurring()
+        || changes_state && entry.is_last_failure() && entry.on_fail() != Some("ignore")
 }
 
 fn has_failed(entry: Entry<'_>) -> bool {

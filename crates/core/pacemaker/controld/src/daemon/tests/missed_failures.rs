@@ -37,6 +37,31 @@ fn a_failure_without_a_dc_is_counted_once() {
 }
 
 #[test]
+fn a_failed_action_without_a_dc_is_counted_unless_it_was_cleared_or_is_ignored() {
+    for (id, task, more, expected) in [
+        ("last_failure", "start", "", Some("INFINITY")),
+        ("last_failure", "stop", "", Some("INFINITY")),
+        ("last_failure", "promote", "", Some("value++")),
+        ("last_failure", "start", "failed-with='6:ignore'", None),
+        ("last_failure", "monitor", "", None),
+        ("last", "start", "", None),
+    ] {
+        let mut kit = Kit::new();
+        kit.attribute = UNSET;
+        kit.states = format!(
+            "<node_state id='2' uname='n2' in_ccm='true'><lrm><lrm_resources><lrm_resource id='web'>\
+             <lrm_rsc_op id='web_{id}_0' operation_key='web_{task}_0' operation='{task}' interval='0' \
+             call-id='6' op-status='0' rc-code='1' last-rc-change='1700000100' {more} \
+             transition-key='1:2:0:{UUID}'/></lrm_resource></lrm_resources></lrm></node_state>"
+        );
+        kit.win_election();
+        let name = format!("fail-count-web#{task}_0");
+        let updates = kit.count("attrd", &[&name, expected.unwrap_or_default()]);
+        assert_eq!(updates, usize::from(expected.is_some()), "{id} {task} {more}");
+    }
+}
+
+#[test]
 fn other_results_are_not_counted() {
     for (result, last_call, last_failure) in [
         (FAILED, 5, COUNTED),
