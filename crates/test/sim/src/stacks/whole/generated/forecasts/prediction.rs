@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use ha_xml::Document;
 use inspect::audit::{Evidence, FailureImpact};
-use inspect::forecast::{Forecast, HostLoss, Impact, Proposal, Request};
+use inspect::forecast::{ChangeKind, Forecast, HostLoss, Impact, Proposal, Request};
 use sansio::observe::Node;
 
 use crate::stacks::whole::generated::check::is_in_maintenance;
@@ -190,7 +190,11 @@ impl Prediction {
             Some(rsc) => is_service(rsc).then(|| format!("{} {rsc} on {}", step.action, step.node)),
             None => (step.action == "fence").then(|| format!("fence {}", step.node)),
         });
-        texts.collect()
+        // A partition that fences itself has no transition in the plan, and no node is left to
+        // report the last of those fencings.
+        let fencings = self.plan.changes.iter().filter(|it| it.kind == ChangeKind::Fence);
+        let fencings = fencings.map(|it| format!("fence {}", it.subject));
+        texts.chain(fencings.filter(|it| self.executed.contains(it))).collect()
     }
 
     fn compare_failure(
