@@ -20,7 +20,9 @@ use sched_model::{
 use crate::assignment::interleave::{instances_beside, is_partner, missing_partner};
 use crate::common::graph_filter::belongs_in_graph;
 use crate::common::resources::{has_instances, instances_of, primitives, service_of};
-use crate::exclusions::{Bans, BlockedAssignment, Exclusions, Prerequisite, first_primitive};
+use crate::exclusions::{
+    Bans, BlockedAssignment, Exclusions, Prerequisite, first_primitive, layout_id,
+};
 use crate::phases;
 use crate::plan::Plan;
 use crate::score_log::ScoreLogOptions;
@@ -52,7 +54,7 @@ pub(crate) fn plan(
     log_options: ScoreLogOptions,
     mut exclusions: Exclusions,
 ) -> Plan {
-    let first = phases::run(cluster.clone(), log_options, &exclusions);
+    let mut first = phases::run(cluster.clone(), log_options, &exclusions);
     if !may_be_needed(cluster) {
         return first;
     }
@@ -65,16 +67,27 @@ pub(crate) fn plan(
         }
         revised = Some(phases::run(cluster.clone(), log_options, &exclusions));
     }
-    let is_better = |revised: &Plan| {
-        // An abort can change whether a resource is blocked, and so reverse a move that depends on it.
-        let is_unstable = revised.has_stops() && !first.has_stops()
-            || revised.awaits_promotion_scores(&exclusions);
-        revised.real_actions() != first.real_actions()
-            && !(is_unstable
-                && revised.runs_no_more_than(&first)
-                && first.is_valid_despite(&exclusions))
+    let Some(revised) = revised.filter(|it| it.real_actions() != first.real_actions()) else {
+        return first;
     };
-    revised.filter(is_better).unwrap_or(first)
+    // An abort can change whether a resource is blocked, and so reverse a move that depends on it.
+    if !first.is_complete_despite(&exclusions) {
+        revised
+    } else if revised.awaits_promotion_scores(&exclusions) && first.keeps_as_much_as(&revised) {
+        // The agents may set no score, and then nothing else would start a transition.
+        let recheck_by = &mut first.graph.settings.recheck_by;
+        *recheck_by = recheck_by.iter().copied().chain([cluster.now + 1]).min();
+        first.diagnostics.awaits_promotion_scores = true;
+        first
+    } else if revised.has_stops()
+        && !first.has_stops()
+        && revised.runs_no_more_than(&first)
+        && !first.has_dependents_of_blocked(&exclusions)
+    {
+        first
+    } else {
+        revised
+    }
 }
 
 impl Plan {
@@ -87,6 +100,17 @@ impl Plan {
     fn runs_no_more_than(&self, other: &Self) -> bool {
         self.outcome().values().zip(other.outcome().values()).all(|(own, other)| {
             own.nodes.len() == other.nodes.len() && own.promoted.len() <= other.promoted.len()
+        })
+    }
+
+    /// Whether this plan leaves as many instances of each active resource running as `other`.
+    fn keeps_as_much_as(&self, other: &Self) -> bool {
+        let (own, other) = (self.outcome(), other.outcome());
+        let mut active = primitives(self).into_iter().filter(|it| !self[*it].running_on.is_empty());
+        active.all(|rsc| {
+            let id = layout_id(self, rsc);
+            own[id].nodes.len() >= other[id].nodes.len()
+                && own[id].promoted.len() >= other[id].promoted.len()
         })
     }
 
@@ -106,19 +130,23 @@ impl Plan {
         !missing.is_empty() && missing.iter().all(is_awaited)
     }
 
-    /// Whether this plan needs none of the exclusions to meet the mandatory constraints: they only
-    /// ban or defer blocked resources, with which no other resource must be colocated.
-    fn is_valid_despite(&self, exclusions: &Exclusions) -> bool {
+    /// Whether this plan lacks no action without the exclusions, and places no resource beside a role
+    /// that is blocked.
+    fn is_complete_despite(&self, exclusions: &Exclusions) -> bool {
+        exclusions.unmigratable.is_empty()
+            && exclusions.restarted.is_empty()
+            && exclusions.unreachable.is_empty()
+            && !self.has_role_dependents(&exclusions.unpromotable)
+    }
+
+    /// Whether a resource that is not blocked must be colocated with one that is.
+    fn has_dependents_of_blocked(&self, exclusions: &Exclusions) -> bool {
         let blocked = exclusions.blocked.keys().filter_map(|(id, _)| self.first_instances.get(id));
         let blocked = blocked.map(|rsc| self.uber_parent(*rsc));
         let blocked: BTreeSet<_> = blocked.chain(exclusions.deferred.keys().copied()).collect();
         let is_blocked = |rsc| blocked.contains(&self.uber_parent(rsc));
         let mut mandatory = self.constraints.colocations.iter().filter(|it| it.score >= INFINITY);
-        exclusions.unmigratable.is_empty()
-            && exclusions.restarted.is_empty()
-            && exclusions.unreachable.is_empty()
-            && !self.has_role_dependents(&exclusions.unpromotable)
-            && !mandatory.any(|it| is_blocked(it.primary) && !is_blocked(it.dependent))
+        mandatory.any(|it| is_blocked(it.primary) && !is_blocked(it.dependent))
     }
 
     /// Removes the bans whose prerequisite has its role in this plan. The affected top-level

@@ -48,6 +48,8 @@ pub(crate) struct Diagnostics {
     pub(crate) unpromotable: Bans,
     /// The clones whose switchover is withheld (SCHED-52), each with a resource that it would stop.
     pub(crate) kept_promotions: BTreeMap<RscIdx, Option<RscIdx>>,
+    /// [SCHED-39] The plan assigns resources that wait for the promotion of a clone which it starts.
+    pub(crate) awaits_promotion_scores: bool,
     /// [SCHED-111] The clones whose promotion has yielded to a dependent, with that colocation.
     pub(crate) yielded_promotions: BTreeMap<RscIdx, ColocationIdx>,
     /// The actions that are in an ordering loop or wait for one. Only an explanation computes this.

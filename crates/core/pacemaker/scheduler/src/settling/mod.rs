@@ -50,7 +50,9 @@ pub(crate) fn plan(cluster: &Cluster, log_options: ScoreLogOptions) -> Plan {
         || first.constraints.colocations.iter().any(|it| is_optional(it.score) || !it.influence);
     let current = first.layout_before(cluster);
     let is_switchover = !first.switching().is_empty();
-    if !is_switchover && (!may_change || has_same_nodes(&first.outcome(), &current)) {
+    let is_final = !is_switchover && (!may_change || has_same_nodes(&first.outcome(), &current));
+    // The later transitions depend on scores that are not known yet.
+    if is_final || first.diagnostics.awaits_promotion_scores {
         return first;
     }
     let is_same = |one: &Layout, other: &Layout| match is_switchover {

@@ -124,3 +124,30 @@ fn a_blocked_instance_does_not_stop_the_others() {
         .status(PLANNED);
     assert_eq!(changes(&small), [""; 0]);
 }
+
+/// `app` starts after the promotion of `db`. The node has the capacity for either `app` or `batch`.
+fn with_capacity_for_one() -> TestCluster {
+    without_probes(1)
+        .option("placement-strategy", "utilization")
+        .node_set(0, &cpu("one", 2))
+        .resource(&collective("clone", "dbs", &[("promotable", "true")], &primitive("db", &[], "")))
+        .primitive("app", &[("priority", "10")], &cpu("app", 2))
+        .primitive("batch", &[], &cpu("batch", 2))
+        .constraint(
+            "<rsc_order id='o' first='dbs' first-action='promote' then='app' then-action='start'/>",
+        )
+        .status(PLANNED)
+}
+
+#[test]
+fn a_resource_keeps_its_capacity_until_the_agents_can_have_set_promotion_scores() {
+    let starting = with_capacity_for_one();
+    assert_eq!(changes(&starting), ["db:0_start_0 one"]);
+    assert!(starting.plan().graph().settings.recheck_by.is_some(), "no score may follow");
+    assert_eq!(changes(&with_capacity_for_one().ran(0, "db", "start", 0)), ["batch_start_0 one"]);
+}
+
+#[test]
+fn an_active_resource_does_not_stop_for_one_that_awaits_promotion_scores() {
+    assert_eq!(changes(&with_capacity_for_one().ran(0, "batch", "start", 0)), ["db:0_start_0 one"]);
+}

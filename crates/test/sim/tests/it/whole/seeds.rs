@@ -83,6 +83,16 @@ fn incidents_on_remote_nodes_get_true_reports() {
     }
 }
 
+/// [SCHED-19] A deleted clone loses quorum with its promoted node. [SCHED-39] A move deletes the
+/// promotion scores on which it depends. [REM-38] A remote node in standby is lost with its host.
+#[test]
+fn rare_clusters_come_to_rest_in_time() {
+    for seed in [386_112, 387_239, 375_020] {
+        let summary = campaign(&Generated::Random, seed, CampaignExtent::Seeds(1), None, |_| {});
+        assert_eq!(summary.failed, []);
+    }
+}
+
 /// [PLAN-2] Both cluster nodes are fenced after the ban of a service that runs on a remote node.
 #[test]
 fn a_banned_service_is_probed_on_a_reachable_remote_node_after_a_restart() {
