@@ -70,6 +70,9 @@ impl Cluster {
             return;
         }
         self.presume_role(rsc, claim);
+        if self[rsc].is(RscFlags::REMOVED) && !claim.is_promoted {
+            self[rsc].unpromoted_on.push(node);
+        }
         self.fence_if_lost(rsc, node);
         self.add_running(rsc, node, false);
         self.apply_target_role(rsc);
@@ -79,6 +82,8 @@ impl Cluster {
         let role = match self.top_is_promotable(rsc) {
             true if claim.is_promoted && self.has_vacant_promotion(rsc) => Role::Promoted,
             true => Role::Unpromoted,
+            // The orphan of a removed clone has only its claim to show that it needs a demotion.
+            false if claim.is_promoted && self[rsc].is(RscFlags::REMOVED) => Role::Promoted,
             false => Role::Started,
         };
         self[rsc].role = self[rsc].role.max(role);

@@ -36,6 +36,15 @@ fn a_claimed_resource_is_probed_and_not_started_elsewhere() {
     assert_sequence(&moved, &["db_monitor_0", "db_stop_0", "db_start_0"]);
 }
 
+/// [SCHED-130] The clone was deleted, and Pacemaker restarted, in maintenance mode.
+#[test]
+fn a_removed_clone_is_demoted_where_its_claim_is_promoted() {
+    let promoted = claim("db").replace(":-1:0:", ":-1:8:");
+    let small = without_probes(2).history(0, promoted).history(1, claim("db")).status(PLANNED);
+    let demotions = small.actions().into_iter().filter(|it| it.contains("_demote_"));
+    assert_eq!(Vec::from_iter(demotions), ["db_demote_0 one"]);
+}
+
 /// [CLAIM-6] The stop of `app` is pending, so its node has sent the claim in place of that entry.
 #[test]
 fn an_earlier_failure_does_not_hide_a_claim_from_the_prerequisite() {
