@@ -17,6 +17,10 @@ pub const RECORDED_TIME: &str = "recorded-rc-change";
 pub const MAY_BE_PROMOTED: &str = "may-be-promoted";
 /// [SCHED-131] On a failure with `on-fail=ignore` or `block`: `CALL-ID:POLICY`.
 pub const ON_FAIL: &str = "failed-with";
+/// [CLAIM-3] The exit reason of a probe whose agent could not look for a claimed service. The DC
+/// recognizes such a probe by this text.
+pub const UNCHECKED_PROBE: &str = "The agent reported an invalid parameter or a missing installation \
+    for a service that was running. If you have stopped it by hand, refresh the resource";
 const CLAIM_ORIGIN: &str = "claim";
 const REFRESHED_CLAIM_ORIGIN: &str = "refreshed_claim";
 /// [CLAIM-18] The attribute in which a request for a refresh lists the deleted resources.
@@ -71,6 +75,12 @@ impl<'a> Entry<'a> {
     pub fn on_fail(self) -> Option<&'a str> {
         let (call_id, policy) = self.0.attr(ON_FAIL)?.split_once(':')?;
         (self.0.attr("call-id") == Some(call_id)).then_some(policy)
+    }
+
+    /// [CLAIM-3] Whether this is a probe that has failed only because its agent could not look for
+    /// the claimed service.
+    pub fn is_unchecked_probe(self) -> bool {
+        self.is_probe() && !self.is_pending() && self.reason() == Some(UNCHECKED_PROBE)
     }
 
     /// The element as an entry, if it is one.

@@ -15,7 +15,8 @@ mod verdict;
 
 pub use edit::{add, set};
 pub use entry::{
-    ClaimEntry, Entry, MAY_BE_PROMOTED, ON_FAIL, RECORDED_TIME, REMOVED_RESOURCES, hides_role,
+    ClaimEntry, Entry, MAY_BE_PROMOTED, ON_FAIL, RECORDED_TIME, REMOVED_RESOURCES, UNCHECKED_PROBE,
+    hides_role,
 };
 pub use history::{EXPECTED_ARRIVAL, History, MIGRATING_TO, OwedNotification};
 pub use node::{

@@ -71,6 +71,9 @@ pub struct Claim {
     pub role: Role,
     /// How the last action ended.
     pub state: State,
+    /// [CLAIM-11] The timeout of a reload or notification while it is running, and otherwise 0.
+    /// These actions leave the state as it is.
+    pub busy_ms: u32,
     /// Set from `migrate_to` until the next stop or start.
     pub migration: Option<Migration>,
     /// The clone actions that were announced to the instance, and whose post-notifications it has
@@ -89,6 +92,7 @@ impl Claim {
             parameters,
             role: Role::Started,
             state: State::Settled,
+            busy_ms: 0,
             migration: None,
             awaited_notifications: BTreeMap::new(),
             peers: BTreeSet::new(),

@@ -15,6 +15,8 @@ const META: &str = "CRM_meta_";
 pub const SECOND_PROBE: &str = "CRM_meta_is_second_probe";
 /// [CLAIM-14] The meta-attribute of a stop or probe on the target of a pending migration.
 pub const MIGRATION_PENDING: &str = "CRM_meta_migration_pending";
+/// [PLAN-20] The meta-attribute of a probe whose resource has all its instances on other nodes.
+pub const SUPERSEDED: &str = "CRM_meta_is_superseded";
 /// The keys under which an instance awaits the post-stop of a peer whose node has returned
 /// [CLAIM-13] or was fenced [CLAIM-16].
 pub const MISSED_STOPS: [Task; 2] = [Task::Stopped, Task::Stonith];
@@ -77,6 +79,9 @@ impl Ledger {
             // The target of an interrupted migration has the resource without a claim.
             Task::Stop => !self.claims.contains_key(call.rsc),
             Task::Demote | Task::MigrateTo => false,
+            Task::Reload | Task::ReloadAgent | Task::Notify => {
+                return self.set_busy(call.rsc, call.timeout_ms);
+            }
             _ => return,
         };
         if creates_claim && !mutant::active("CLAIM-1/remove") {
@@ -127,6 +132,7 @@ impl Ledger {
 
     /// [CLAIM-2] Applies the result of an action. Only evidence releases a claim.
     pub fn complete(&mut self, call: &Call<'_>, outcome: Outcome) {
+        self.set_busy(call.rsc, 0);
         match call.action {
             _ if outcome.status == ExecStatus::Cancelled => {}
             Task::Monitor => self.on_probe(call, outcome),
@@ -190,6 +196,12 @@ impl Ledger {
     /// longer manages the resource.
     pub fn release(&mut self, rsc: &str) {
         self.claims.remove(rsc);
+    }
+
+    fn set_busy(&mut self, rsc: &str, timeout_ms: u32) {
+        if let Some(claim) = self.claims.get_mut(rsc) {
+            claim.busy_ms = timeout_ms;
+        }
     }
 
     /// Creates or renews the claim that a call needs. `None` for a fence device, which changes
@@ -260,7 +272,9 @@ impl Ledger {
         {
             claim.state = probe.unfinished(0);
         }
+        let is_superseded = probe.parameters.iter().any(|(name, _)| name == SUPERSEDED);
         let is_evidence = match claim.state {
+            State::Unfinished { action: Task::Monitor, .. } if is_superseded => is_same_service,
             State::Settled | State::Rejected => is_same_service,
             State::Unfinished { .. } => mutant::active("CLAIM-3/remove"),
             // A refresh is the way to replace a resource's agent without a restart.

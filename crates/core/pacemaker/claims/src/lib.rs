@@ -9,7 +9,9 @@ mod ledger;
 pub mod xml;
 
 pub use claim::{Agent, Claim, Migration, Parameters, Role, State, is_secret, same_parameters};
-pub use ledger::{Call, Ledger, MIGRATION_PENDING, MISSED_STOPS, Outcome, SECOND_PROBE};
+pub use ledger::{
+    Call, Ledger, MIGRATION_PENDING, MISSED_STOPS, Outcome, SECOND_PROBE, SUPERSEDED,
+};
 
 /// The mutations of the specification.
 pub const MUTANTS: &[&str] = &[

@@ -20,7 +20,8 @@ const NEXT_PAGE: &str = "lrmd_claims_after";
 
 /// Writes a claim into an element named [`ELEMENT`] or [`ARRIVAL_ELEMENT`].
 pub fn write(text: &mut XmlBuilder, element: NodeId, rsc: &str, claim: &Claim) {
-    let Claim { agent, parameters, role, state, migration, awaited_notifications, peers } = claim;
+    let Claim { agent, parameters, role, state, busy_ms, migration, awaited_notifications, peers } =
+        claim;
     let mut set = |name: &str, value: &str| text.set_on(element, name, value);
     set("id", rsc);
     set("class", &agent.class);
@@ -39,6 +40,9 @@ pub fn write(text: &mut XmlBuilder, element: NodeId, rsc: &str, claim: &Claim) {
                 set("on-fail", "ignore");
             }
         }
+    }
+    if *busy_ms > 0 {
+        set("busy", &busy_ms.to_string());
     }
     if let Some(Migration { source, target, began_s }) = migration {
         set("migrate_source", source);
@@ -80,6 +84,7 @@ pub fn read(element: NodeRef<'_>) -> Option<(String, Claim)> {
         parameters: data.parameters().into_iter().collect(),
         role: if data.attr("role") == Some("Started") { Role::Started } else { Role::Promoted },
         state,
+        busy_ms: data.milliseconds("busy"),
         migration: ends.map(|(source, target)| Migration { source, target, began_s }),
         awaited_notifications: notifications
             .filter_map(|it| it.attr("operation").map(Task::from).zip(it.owned_attr("nodes")))
@@ -137,6 +142,7 @@ mod tests {
             parameters: [("1st".into(), "<".repeat(size)), ("port".into(), "1".into())].into(),
             role: Role::Promoted,
             state: State::Unfinished { action: "stop".into(), timeout_ms: 9, is_ignored: false },
+            busy_ms: 8,
             migration: Some(Migration { source: "a".into(), target: "b".into(), began_s: 7 }),
             awaited_notifications: [("promote".into(), "n1 n2".into())].into(),
             peers: ["n1".into(), "n2".into()].into(),
@@ -170,7 +176,7 @@ mod tests {
             migrate_time='7'><attributes port='1'><param name='1st' value='&lt;'/></attributes>\
             <notification operation='promote' nodes='n1 n2'/></claim>";
         let document = Document::parse(text.as_bytes()).unwrap();
-        let expected = Claim { peers: [].into(), ..claim(1) };
+        let expected = Claim { peers: [].into(), busy_ms: 0, ..claim(1) };
         assert_eq!(read(document.root()), Some(("db".into(), expected)));
     }
 

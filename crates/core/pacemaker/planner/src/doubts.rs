@@ -14,6 +14,7 @@ use crate::notable::Notable;
 use crate::reach::{Constraints, Permitted};
 use crate::remotes::Remotes;
 use crate::requests::Requests;
+use crate::superseded::{self, Superseded};
 use crate::{guests, leases, members, readdressed, unreachable};
 
 /// What the history leaves open about members without a controller and remote nodes without a host.
@@ -28,6 +29,7 @@ pub struct Doubts {
     containers: BTreeMap<String, String>,
     migrating: Vec<PendingMigration>,
     arriving: Vec<(String, String)>,
+    superseded: Vec<Superseded>,
 }
 
 impl Doubts {
@@ -81,6 +83,7 @@ impl Doubts {
             containers: guests::containers(cib.root()),
             migrating,
             arriving: pending_arrivals(cib.root(), notable),
+            superseded: superseded::find(cib.root(), notable, &constraints),
         }
     }
 
@@ -98,6 +101,15 @@ impl Doubts {
 
     pub(crate) fn verdict(&self) -> &Verdict {
         &self.verdict
+    }
+
+    pub(crate) fn superseded(&self) -> &[Superseded] {
+        &self.superseded
+    }
+
+    /// [PLAN-20] Whether a resource is probed again on a node because it has all its instances elsewhere.
+    pub fn is_superseded(&self, rsc: &str, node: &str) -> bool {
+        self.superseded.iter().any(|it| it.rsc == rsc && it.node == node)
     }
 
     /// Whether a pending migration of the resource has this node as its source.

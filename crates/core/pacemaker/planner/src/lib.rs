@@ -32,6 +32,7 @@ mod requests;
 pub mod simulation;
 mod status;
 mod stranded;
+mod superseded;
 mod unlisted;
 mod unprobed;
 mod unprobed_targets;
@@ -187,6 +188,7 @@ impl Planner {
         doubts.add_holds(self.unseen.holds_for_deleted());
         doubts.add_holds(stranded::holds(cib.root(), &doubts, options.fencing_enabled));
         let mut input = cib;
+        superseded::present_as_claims(&mut input, doubts.superseded());
         corrections::drop_unfinished_shutdowns(&mut input, &doubts);
         corrections::drop_idle_histories(&mut input, &doubts);
         corrections::drop_ended_connections(&mut input);

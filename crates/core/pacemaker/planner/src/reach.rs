@@ -53,6 +53,22 @@ impl<'a> Constraints<'a> {
         })
     }
 
+    /// How many instances may be active, or promoted, under one ID in the history. `None` for a
+    /// resource that is not configured or is in a bundle.
+    pub(crate) fn limit(&self, rsc: &str, as_promoted: bool) -> Option<usize> {
+        let plan = self.plan()?;
+        let top = plan.uber_parent(*plan.first_instances.get(clone_strip(rsc))?);
+        match plan[top].as_clone() {
+            _ if plan[top].as_bundle().is_some() => None,
+            // Each instance of a unique clone has an ID of its own.
+            Some(clone) if rsc == clone_strip(rsc) => {
+                usize::try_from(if as_promoted { clone.promoted_max } else { clone.max }.max(1))
+                    .ok()
+            }
+            _ => Some(1),
+        }
+    }
+
     /// The parameters of a remote node's connection on each cluster node.
     pub(crate) fn connection_parameters(&self, id: &str) -> Vec<Attrs> {
         let evaluate = |plan: &Plan| {

@@ -137,9 +137,13 @@ impl Dispatcher<'_> {
         let mut xml = self.transition.xml_of(action)?;
         set_root(&mut xml, "transition-key", &self.transition.key_of(action));
         let parameters = xml.root().child("attributes").map(NodeRef::id);
-        if let Some(parameters) = parameters.filter(|_| self.transition.may_precede_arrival(action))
-        {
-            set(&mut xml, parameters, claims::MIGRATION_PENDING, "true");
+        for (name, applies) in [
+            (claims::MIGRATION_PENDING, self.transition.may_precede_arrival(action)),
+            (claims::SUPERSEDED, self.transition.is_superseded_probe(action)),
+        ] {
+            if let Some(parameters) = parameters.filter(|_| applies) {
+                set(&mut xml, parameters, name, "true");
+            }
         }
         Some((action.clone(), xml))
     }

@@ -1,6 +1,7 @@
 //! The probe of a claimed resource, whose agent or parameters may differ from the configured ones.
 
-use claims::{Claim, Role, SECOND_PROBE, State, same_parameters};
+use cib_status::UNCHECKED_PROBE;
+use claims::{Claim, Role, SECOND_PROBE, SUPERSEDED, State, same_parameters};
 use pcmk_types::key::{parse_transition_key, transition_key};
 use pcmk_types::{ExecStatus, Task, ocf};
 use sansio::{Now, mutant};
@@ -164,20 +165,20 @@ impl LocalResources {
     pub(crate) fn distrust_probe(&self, probe: &mut Op, lost_failure: Option<&Claim>) {
         let claim = self.claims.get(&probe.rsc).filter(|_| found_nothing(probe));
         let lost = lost_failure.filter(|_| found_service(probe));
-        let (cause, role) = match claim.or(lost) {
+        let must_stop = |cause: String| format!("{cause}, so the resource must be stopped");
+        // [PLAN-20] The DC would repeat the probe without end if its reason stayed the same.
+        let is_repeated = probe.parameters.contains_key(SUPERSEDED);
+        let (reason, role) = match claim.or(lost) {
             Some(Claim {
                 state: State::Unfinished { action: Task::Monitor, .. }, role, ..
-            }) => {
-                let cause = "The agent reported an invalid parameter or a missing installation for \
-                             a service that was running";
-                (cause.to_owned(), role)
-            }
+            }) if !is_repeated => (UNCHECKED_PROBE.to_owned(), role),
             Some(Claim { state: State::Unfinished { action, .. }, role, .. }) => {
-                (format!("An earlier {} did not complete", action.as_str()), role)
+                (must_stop(format!("An earlier {} did not complete", action.as_str())), role)
             }
-            Some(Claim { migration: Some(migration), role, .. }) => {
-                (format!("No stop has followed the migration to {}", migration.target), role)
-            }
+            Some(Claim { migration: Some(migration), role, .. }) => (
+                must_stop(format!("No stop has followed the migration to {}", migration.target)),
+                role,
+            ),
             _ => return,
         };
         let found_role = outcome(probe).and_then(claims::Outcome::found_role);
@@ -186,7 +187,6 @@ impl LocalResources {
         } else {
             ocf::UNKNOWN_ERROR
         };
-        let reason = format!("{cause}, so the resource must be stopped");
         probe.set_result(exit, ExecStatus::Done, Some(&reason));
     }
 }

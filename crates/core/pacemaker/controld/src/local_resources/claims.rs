@@ -213,7 +213,9 @@ impl LocalResources {
 
     /// The timeout of an action that may still be running, according to the resource's claim.
     pub(crate) fn unfinished_timeout_ms(&self, rsc: &str) -> Option<i32> {
-        match self.claims.get(rsc)?.state {
+        let claim = self.claims.get(rsc)?;
+        match claim.state {
+            _ if claim.busy_ms > 0 => i32::try_from(claim.busy_ms).ok(),
             State::Unfinished { timeout_ms, .. } => i32::try_from(timeout_ms).ok(),
             State::Refreshed => self.timeouts_at_refresh_ms.get(rsc).copied(),
             State::Settled | State::Rejected => None,

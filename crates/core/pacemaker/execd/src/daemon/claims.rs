@@ -11,6 +11,7 @@ use agents::standard::Outcome;
 use claims::{Agent, Call, Claim, Ledger, State};
 use ha_xml::Document;
 use pcmk_proto::xml::XmlBuilder;
+use pcmk_types::Task;
 use sansio::edge::{
     FileError, FileStep, FileStepResult, FilesId, FilesOutcome, Fingerprint, Lane, Level, Output,
 };
@@ -73,12 +74,13 @@ impl Executor {
         let Some(op) = self.ops.get(&id).filter(|op| !op.recurs()) else { return false };
         let (ledger, agent) = (&mut self.claims.ledger, agent_of(op));
         let (claim, arrival) = (ledger.get(&op.rsc).cloned(), ledger.arrival(&op.rsc).cloned());
+        let delay_ms = if op.delayed { op.start_delay_ms } else { 0 };
         let call = Call {
             rsc: &op.rsc,
             agent: &agent,
             action: &op.action,
             parameters: &op.parameters,
-            timeout_ms: u32::try_from(op.timeout_ms).unwrap_or(0),
+            timeout_ms: u32::try_from(op.timeout_ms.saturating_add(delay_ms)).unwrap_or(0),
             began_s: op.started_wall_s,
         };
         match outcome {
@@ -95,6 +97,20 @@ impl Executor {
             return true;
         }
         ledger.get(&op.rsc) != claim.as_ref()
+    }
+
+    /// [CLAIM-1] Claims the resource of a start or promotion that only waits for its `start-delay`.
+    /// The action runs even if its controller exits meanwhile, so the next one must know of it.
+    pub(super) fn claim_during_delay(&mut self, now: Now, id: OpId) {
+        let activates =
+            |op: &Op| matches!(op.action, Task::Start | Task::Promote | Task::MigrateFrom);
+        let Some(rsc) = self.ops.get(&id).filter(|op| activates(op)).map(|op| op.rsc.clone())
+        else {
+            return;
+        };
+        if self.update_claim(id, None) {
+            self.store_claim(now, &rsc, Continuation::Nothing);
+        }
     }
 
     /// [CLAIM-12] Stores a service that is migrating to this node. `None` if the request is incomplete.
@@ -193,6 +209,7 @@ impl Executor {
                 if let State::Unfinished { timeout_ms, .. } = &mut claim.state {
                     *timeout_ms = 0;
                 }
+                claim.busy_ms = 0;
                 self.log(Level::Info, format!("Resource {rsc} may be active from an earlier run"));
                 self.claims.ledger.restore(rsc, claim);
             }

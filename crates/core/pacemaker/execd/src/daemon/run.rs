@@ -106,11 +106,15 @@ impl Executor {
         // A recurring one does not, because its delay can last for hours.
         let delayed = |id: &OpId| self.ops.get(id).filter(|op| op.delayed);
         let at = rsc.pending.iter().position(|id| delayed(id).is_none_or(|op| !op.recurs()));
+        let waiting = at.map(|at| rsc.pending[at]).filter(|id| delayed(id).is_some());
         // [EXE-7] Two slow monitors can make each other due without end, so requests come first.
-        let next = match at.filter(|at| delayed(&rsc.pending[*at]).is_none()) {
+        let next = match at.filter(|_| waiting.is_none()) {
             Some(at) => rsc.pending.remove(at),
             None => rsc.due.pop_front(),
         };
+        if let Some(id) = waiting {
+            self.claim_during_delay(now, id);
+        }
         if let Some(id) = next {
             self.begin(now, id);
         }

@@ -80,6 +80,13 @@ impl Transition {
             && !action.is_connection()
             && ends.is_some_and(|(rsc, node)| self.doubts.is_migrating_to(&rsc.id, &node.name))
     }
+
+    /// [PLAN-20] Whether an action is the probe of a resource that has all its instances elsewhere.
+    pub(crate) fn is_superseded_probe(&self, action: &Action) -> bool {
+        let ends = action.resource.as_ref().zip(action.header.node.as_ref());
+        action.is_probe()
+            && ends.is_some_and(|(rsc, node)| self.doubts.is_superseded(&rsc.id, &node.name))
+    }
 }
 
 impl GraphIndex {

@@ -239,6 +239,40 @@ fn a_probe_announces_its_wait_behind_an_inherited_start_after_a_refresh() {
     assert!(outputs.iter().any(is_announcement), "{outputs:?}");
 }
 
+/// [CLAIM-11]
+#[test]
+fn a_probe_announces_its_wait_behind_an_inherited_reload_or_notification() {
+    for (task, has_ended) in [("reload", false), ("notify", false), ("reload", true)] {
+        let mut bench = Bench::new().running();
+        bench.execute(task, "");
+        if has_ended {
+            bench.exit_agent(0);
+        }
+        bench.restart_controller();
+        bench.outputs();
+        bench.execute("monitor", "probe");
+        bench.complete_metadata(AGENT);
+        let is_announcement = |line: &String| line.starts_with("tell") && line.contains("-1:193");
+        assert_eq!(bench.outputs().iter().any(is_announcement), !has_ended, "{task}");
+    }
+}
+
+/// [PLAN-20]
+#[test]
+fn a_missing_installation_is_believed_once_the_service_runs_elsewhere() {
+    let mut bench = Bench::new().running();
+    bench.restart_controller();
+    for (more, exit, is_claimed) in [("", 1, true), ("CRM_meta_is_superseded='true'", 5, false)] {
+        bench.execute("monitor", &format!("probe port='80' root='/a' key='secret' {more}"));
+        bench.complete_metadata(AGENT);
+        bench.exit_agent(5);
+        let probe = bench.resources.last_result("web").unwrap();
+        assert_eq!(probe.exit, exit);
+        assert_eq!(probe.reason.as_deref() == Some(cib_status::UNCHECKED_PROBE), is_claimed);
+        assert_eq!(bench.resources.claims.get("web").is_some(), is_claimed);
+    }
+}
+
 /// [REM-33]
 #[test]
 fn a_previous_hosts_monitor_is_cancelled_after_the_role_has_changed() {

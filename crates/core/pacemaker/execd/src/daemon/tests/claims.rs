@@ -83,6 +83,20 @@ pub(super) fn a_claim_is_stored_before_the_agent_starts_and_until_it_stops() {
     assert!(!is_claimed(&directory.executor()));
 }
 
+/// [CLAIM-1] [CLAIM-11]
+#[test]
+fn a_start_is_claimed_during_its_start_delay() {
+    let mut directory = RuntimeDir::default();
+    let mut bench = directory.executor();
+    let delay = "lrmd_rsc_start_delay='600000' lrmd_timeout";
+    bench.request(&super::exec("d", "start", 0).replace("lrmd_timeout", delay));
+    directory.serve(&mut bench);
+    assert!(bench.spawned().is_empty());
+    let state = &bench.executor.claims.ledger.get("d").unwrap().state;
+    assert!(matches!(state, claims::State::Unfinished { timeout_ms: 600_001.., .. }), "{state:?}");
+    assert!(is_claimed(&directory.executor()));
+}
+
 /// [CLAIM-12]
 #[test]
 fn an_expected_arrival_is_stored_until_a_probe_turns_it_into_a_claim() {
