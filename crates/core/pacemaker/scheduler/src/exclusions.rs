@@ -65,6 +65,17 @@ pub(crate) fn first_primitive(cluster: &Cluster, rsc: RscIdx) -> RscIdx {
     cluster[rsc].children.first().map_or(rsc, |child| first_primitive(cluster, *child))
 }
 
+/// The cause, if an order blocks the start of a primitive on a node.
+pub(crate) fn start_ban(
+    cluster: &Cluster,
+    exclusions: &Exclusions,
+    rsc: RscIdx,
+    node: NodeIdx,
+) -> Option<Cause> {
+    let (first, _) = exclusions.blocked.get(&(Arc::clone(&cluster[rsc].def.id), node))?;
+    Some(missing_prerequisite(cluster, "it", *first))
+}
+
 /// The cause, if `bans` keeps a clone instance from the promoted role on a node.
 pub(crate) fn promotion_ban(
     cluster: &Cluster,
@@ -112,9 +123,8 @@ pub(crate) fn apply_exclusions(cluster: &mut Cluster, exclusions: &Exclusions) {
     }
     for rsc in primitives(cluster) {
         for node in cluster.node_order.clone() {
-            let key = (Arc::clone(&cluster[rsc].def.id), node);
-            let Some(&(first, _)) = exclusions.blocked.get(&key) else { continue };
-            cluster.set_cause(|cluster| missing_prerequisite(cluster, "it", first));
+            let Some(cause) = start_ban(cluster, exclusions, rsc, node) else { continue };
+            cluster.set_cause(|_| cause);
             cluster.add_score(rsc, node, -INFINITY);
         }
     }

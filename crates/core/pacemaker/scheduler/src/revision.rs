@@ -194,7 +194,7 @@ impl Plan {
     fn find_unreachable(&self, exclusions: &mut Exclusions) {
         for action in self.diagnostics.dropped.iter().map(|idx| &self.actions[*idx]) {
             let is_new = action.rsc.is_some_and(|rsc| {
-                self[self.uber_parent(rsc)].is(RscFlags::NOTIFY)
+                self[service_of(self, self.uber_parent(rsc))].is(RscFlags::NOTIFY)
                     && self[rsc].children.is_empty()
                     && (action.task == Task::Start && self[rsc].running_on.is_empty()
                         || action.task == Task::Promote && self[rsc].role != Role::Promoted)

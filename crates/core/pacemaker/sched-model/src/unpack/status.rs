@@ -15,6 +15,7 @@ use crate::flags::RscFlags;
 use crate::history::{NodeState, RscHistory};
 use crate::ids::{NodeIdx, RscIdx};
 use crate::report::WarnOnce;
+use crate::resource::Resource;
 use crate::role::{NoQuorumPolicy, Role};
 
 impl Cluster {
@@ -29,6 +30,11 @@ impl Cluster {
         self.unpack_histories(true);
         self.unpack_claims();
         debug_assert!(self.unread_claims.is_empty(), "every claim is unpacked");
+        // [SCHED-81] The orphan of a container may be in a later history than that of its connection.
+        let is_unlinked = |it: &Resource| it.is(RscFlags::REMOVED_FILLER) && it.container.is_none();
+        if self.verdict.is_planned && self.resources.iter().any(is_unlinked) {
+            (0..self.histories.states.len()).for_each(|at| self.link_orphaned_fillers(at));
+        }
         for container in std::mem::take(&mut self.containers_to_stop).into_iter().rev() {
             if let Some(node) = self.current_node(container) {
                 self.task_action(container, Task::Stop, Some(node), false);

@@ -13,6 +13,7 @@ use crate::common::resources::{host_of, instance_matches, instances_of, max_per_
 use crate::constraints::ColocationIdx;
 use crate::constraints::tickets::ticket_cause;
 use crate::criteria::threshold_reached;
+use crate::exclusions::start_ban;
 
 impl Assigner<'_> {
     pub(super) fn assign_bundle(
@@ -84,6 +85,14 @@ impl Assigner<'_> {
         self.cluster.record_score_changes(child);
         if let Some(constraint) = self.tickets.ban_of(child) {
             self.cluster.set_cause(|cluster| ticket_cause(cluster, constraint));
+            self.cluster.add_score_everywhere(child, -INFINITY);
+        }
+        // [SCHED-39] The scores above have replaced the ban of a start that an order blocks.
+        let guest = replica.node.filter(|_| self.cluster[child].running_on.is_empty());
+        if let Some(cause) =
+            guest.and_then(|it| start_ban(self.cluster, self.exclusions, child, it))
+        {
+            self.cluster.set_cause(|_| cause);
             self.cluster.add_score_everywhere(child, -INFINITY);
         }
         let Some(clone) = self.cluster[child].parent else { return };

@@ -23,6 +23,8 @@ fn the_guarantees_hold_with_bundles() {
         (15276, "[SCHED-19] a replica's remote node is lost with its host and the quorum"),
         (10465, "[SCHED-22] a bundle is interleaved with the promotion of another"),
         (11460, "[SCHED-22] a promotable clone is interleaved with a bundle"),
+        (18650, "[SCHED-81] a bundle with a container on a remote node is deleted"),
+        (18907, "[SCHED-39] a one-way order blocks the start in one of two replicas"),
     ] {
         let case = draw::bundles_case(seed, draw::node_count(seed));
         assert_eq!(verdict(&case, &case.config), None, "{situation}");
