@@ -63,7 +63,7 @@ impl LocalResources {
                 op.op_key()
             ),
         );
-        if let Some(reason) = self.refusal_reason(&task) {
+        if let Some(reason) = self.refusal_reason(&op, agent) {
             return self.refuse_action(op, agent, reason);
         }
         if self.is_already_postponed(&op) {
@@ -183,14 +183,16 @@ impl LocalResources {
     }
 
     /// [LRM-1] Why the controller's state does not allow this action, if it does not.
-    fn refusal_reason(&self, task: &Task) -> Option<&'static str> {
-        let controller_state = &self.controller_state;
+    fn refusal_reason(&self, op: &Op, agent: &Agent) -> Option<&'static str> {
+        let (controller_state, task) = (&self.controller_state, &op.action);
         if mutant::active("LRM-1/remove") {
             return None;
         }
         // [SCHED-100] A remote node can depend on a host whose shutdown is blocked.
+        // [REM-15] A guest's resources can be stopped cleanly only through its connection.
+        let is_guest_connection = agent.is_connection() && op.meta("container").is_some();
         if controller_state.is_shutting_down
-            && !self.node.is_remote
+            && !(self.node.is_remote || is_guest_connection)
             && *task == Task::Start
             && !mutant::active("LRM-1/weaken")
         {

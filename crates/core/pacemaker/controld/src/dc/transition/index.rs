@@ -6,7 +6,9 @@ use std::time::Duration;
 use pcmk_types::Task;
 use transition::{Action, ActionIndex, GraphExecution};
 
-use super::action::{clone_name, is_unfencing, moved_connection, router, target};
+use super::action::{
+    clone_name, is_unfencing, moved_connection, router, started_connection, target,
+};
 use super::{GraphRun, Transition};
 
 /// The bounds of [`GraphIndex::probing_after_abort`], in milliseconds.
@@ -39,6 +41,8 @@ pub(super) struct GraphIndex {
     migrations: BTreeMap<(String, String), ActionIndex>,
     /// The remote nodes whose connections the graph starts.
     pub(super) connecting: BTreeSet<String>,
+    /// The guest nodes whose connections the graph stops, although their containers keep running.
+    reconnecting: BTreeSet<String>,
     /// The fencing and shutdown actions, by the ID of the node that they take down.
     pub(super) node_downs: ActionTable,
     /// The `cancel` actions, by the key of the operation that they cancel.
@@ -124,16 +128,20 @@ impl GraphIndex {
         for resource in started_ids {
             tables.deletions.0.remove(resource);
         }
+        tables.reconnecting = find_reconnecting(exec);
         tables.recovery = tables.find_recovery(exec);
         tables
     }
 
     /// [CTRL-70] Whether an action follows a `migrate_to`: the `migrate_from`, or the stop on the
-    /// source.
+    /// source. [REM-15] A bundle's connection cannot migrate, so its start follows a stop instead.
     pub(super) fn completes_migration(&self, action: &Action) -> bool {
         match action.header.operation {
             Task::MigrateFrom => true,
             Task::Stop => self.migration_away(action).is_some(),
+            Task::Start => {
+                started_connection(action).is_some_and(|it| self.reconnecting.contains(it))
+            }
             _ => false,
         }
     }
@@ -181,4 +189,14 @@ impl GraphIndex {
         };
         exec.actions().filter(|(_, action)| is_recovery(action)).map(|(at, _)| at).collect()
     }
+}
+
+fn find_reconnecting(exec: &GraphExecution) -> BTreeSet<String> {
+    let stops = exec.actions().map(|(_, it)| it).filter(|it| it.header.operation == Task::Stop);
+    let stops = Vec::from_iter(stops.filter_map(|it| Some((&*it.resource.as_ref()?.id, it))));
+    let stopped = BTreeSet::from_iter(stops.iter().map(|(id, _)| *id));
+    let keeps_container = |stop: &Action| {
+        stop.is_connection() && stop.meta("container").is_some_and(|it| !stopped.contains(it))
+    };
+    stops.iter().filter(|(_, it)| keeps_container(it)).map(|(id, _)| (*id).to_owned()).collect()
 }
