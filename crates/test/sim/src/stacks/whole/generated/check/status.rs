@@ -49,6 +49,24 @@ fn is_failure(entry: NodeRef<'_>) -> bool {
     has_failed || is_unexpected && number(entry, "interval") > 0
 }
 
+/// The entry that shows a resource's current state. A monitor's call ID shows only when it was
+/// started, so its failure is later than the unchanged success of a monitor that was started after it.
+fn latest_result(history: NodeRef<'_>) -> Option<NodeRef<'_>> {
+    let changed_s = |it: NodeRef<'_>| number(it, "last-rc-change");
+    let order = |it: &NodeRef<'_>| (number(*it, "call-id"), changed_s(*it), is_failure(*it));
+    let latest = history.elements().max_by_key(order)?;
+    let recurs = |it: NodeRef<'_>| number(it, "interval") > 0;
+    let is_current = |failure: &NodeRef<'_>| {
+        let is_sibling = |it: &NodeRef<'_>| {
+            recurs(*it) && it.attr("operation_key") != failure.attr("operation_key")
+        };
+        let mut later = history.elements().filter(|it| order(it) > order(failure));
+        later.all(|it| is_sibling(&it) && changed_s(it) < changed_s(*failure))
+    };
+    let mut failures = history.elements().filter(|it| recurs(*it) && is_failure(*it));
+    Some(failures.find(is_current).unwrap_or(latest))
+}
+
 impl<'a> Status<'a> {
     pub(in crate::stacks::whole::generated) fn on(world: &'a World, node: Node) -> Option<Self> {
         Some(Self(world.core::<Based>(node)?.cib().document().root()))
@@ -132,10 +150,7 @@ impl<'a> Status<'a> {
     /// The highest role of a primitive on a node, or `None` if its last action has failed.
     pub(in crate::stacks::whole::generated) fn role(self, node: Node, rsc: &str) -> Option<Role> {
         self.histories(node, rsc).try_fold(Role::Stopped, |highest, history| {
-            let order = |it: &NodeRef<'_>| {
-                (number(*it, "call-id"), number(*it, "last-rc-change"), is_failure(*it))
-            };
-            let role = history.elements().max_by_key(order).map_or(Some(Role::Stopped), role_after);
+            let role = latest_result(history).map_or(Some(Role::Stopped), role_after);
             Some(highest.max(role?))
         })
     }
