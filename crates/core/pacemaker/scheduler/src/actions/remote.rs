@@ -53,6 +53,8 @@ impl RemoteOrderer<'_> {
             }
             if action.task == Task::MigrateTo {
                 self.order_after_target_connection(idx, rsc);
+            } else if action.task == Task::Start && self.cluster[rsc].is_remote_connection {
+                self.order_after_container_monitor(idx, rsc);
             }
             let action = &self.cluster.actions[idx];
             let Some(node) = action.node.filter(|node| self.cluster[*node].is_remote()) else {
@@ -91,6 +93,28 @@ impl RemoteOrderer<'_> {
             self.cluster[rsc].assigned_node().and_then(|target| self.cluster[target].connection);
         if let Some(connection) = connection.filter(|it| self.cluster[*it].running_on.is_empty()) {
             self.order_after_start(connection, migration, OrderingFlags::empty());
+        }
+    }
+
+    /// [SCHED-106] The container of a disconnected guest may have ended while it was not monitored,
+    /// as in maintenance. An attempt to connect would then fail, and ban the connection from its host.
+    fn order_after_container_monitor(&mut self, start: ActionIdx, connection: RscIdx) {
+        let cluster = &*self.cluster;
+        let is_reconnect = cluster.verdict.is_planned && cluster[connection].running_on.is_empty();
+        let container = cluster[connection].container.filter(|_| is_reconnect);
+        let Some(container) = container.filter(|it| !cluster[*it].running_on.is_empty()) else {
+            return;
+        };
+        for idx in cluster[container].actions.clone() {
+            let monitor = &self.cluster.actions[idx];
+            let is_delayed = monitor.meta("start-delay").is_some_and(|it| it != "0");
+            if monitor.is_recurring()
+                && monitor.node == self.cluster.current_node(container)
+                && !is_delayed
+            {
+                let (first, then) = (Endpoint::of_action(idx), Endpoint::of_action(start));
+                self.add_order(first, then, OrderingFlags::ORDERED);
+            }
         }
     }
 

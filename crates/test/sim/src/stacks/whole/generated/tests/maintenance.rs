@@ -10,6 +10,7 @@ fn a_restart_in_maintenance_interrupts_nothing() {
         (2440, "[SCHED-128] a remote node loses its promotion score with its connection"),
         (11820, "[SCHED-126] a remote node's host shuts down without fencing"),
         (6419, "[SCHED-118] the prerequisite runs on a remote node that has not been seen"),
+        (20628, "[SCHED-106] a container exits in maintenance"),
     ] {
         let case = draw::maintenance_case(seed, draw::node_count(seed));
         assert_eq!(verdict(&case, &case.config), None, "{situation}");
