@@ -116,6 +116,9 @@ pub struct Cluster {
     /// Bundle containers that must stop after a failure. The stops are created when all history has
     /// been unpacked, because only then is each container's node known.
     pub containers_to_stop: Vec<RscIdx>,
+    /// [PLAN-9] The targets of the migrations that are pending on unclean nodes. These stops are
+    /// created at that time too, because only then is it known whether a remote node is online.
+    pub targets_to_stop: Vec<(RscIdx, NodeIdx)>,
     /// [SCHED-106] The resources that are presumed active on guests without a connection.
     pub awaiting_reconnect: Vec<(NodeIdx, RscIdx)>,
     /// The guests for which that presumption was given up, because the plan would stop them.

@@ -419,8 +419,12 @@ impl Cluster {
             }
             Task::MigrateTo if self[op.node].unclean => {
                 let target = self.histories[op.entry].migrate_target();
-                if let Some(target) = target.and_then(|name| self.node_named(name)) {
-                    self.task_action(rsc, Task::Stop, Some(target), false);
+                match target.and_then(|name| self.node_named(name)) {
+                    Some(target) if self.verdict.is_planned => {
+                        self.targets_to_stop.push((rsc, target))
+                    }
+                    Some(target) => _ = self.task_action(rsc, Task::Stop, Some(target), false),
+                    None => {}
                 }
             }
             _ => {}

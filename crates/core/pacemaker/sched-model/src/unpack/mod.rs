@@ -201,6 +201,7 @@ impl Cluster {
                 "instance_attributes",
             ),
             containers_to_stop: Vec::new(),
+            targets_to_stop: Vec::new(),
             awaiting_reconnect: Vec::new(),
             abandoned_guests: Vec::new(),
             param_checks: Vec::new(),

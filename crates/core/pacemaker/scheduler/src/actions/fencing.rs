@@ -36,8 +36,14 @@ fn container_stops(cluster: &Cluster, container: RscIdx) -> Vec<ActionIdx> {
     if cluster.verdict.is_planned {
         let all = cluster[container].actions.iter().copied();
         let stops = all.filter(|idx| cluster.actions[*idx].task == Task::Stop);
-        // The guest has left the source of a migration that has succeeded.
-        stops.filter(|idx| !cluster.actions[*idx].is(ActionFlags::MIGRATION_ABORT)).collect()
+        // The guest has left the source of a migration that has succeeded. One that has failed
+        // counts as dangling too if its target was fenced, but the source is still active then.
+        let has_left = |idx: ActionIdx| {
+            let stop = &cluster.actions[idx];
+            stop.is(ActionFlags::MIGRATION_ABORT)
+                && stop.node.is_none_or(|node| !cluster[container].running_on.contains(&node))
+        };
+        stops.filter(|idx| !has_left(*idx)).collect()
     } else {
         Vec::from_iter(cluster.latest_action(container, &Task::Stop, None))
     }

@@ -1,8 +1,8 @@
 //! Guest nodes whose virtual machine migrates, or whose connection has stopped.
 
-use crate::cluster::{TestCluster, entry};
+use crate::cluster::{LOST, TestCluster, entry};
 use crate::orders::{is_sequence, waits_for};
-use crate::planned::{PLANNED, connection, location, without_probes};
+use crate::planned::{FAR, PLANNED, connection, location, without_probes};
 use crate::roles::ban;
 
 const ENDS: &str = "migrate_source='one' migrate_target='two' interval=";
@@ -150,4 +150,31 @@ fn a_disconnected_guest_is_in_maintenance_with_its_host() {
         has(&small, "web_stop_0")
     };
     assert_eq!(["", PLANNED].map(stops_dependent), [true, false]);
+}
+
+/// [SCHED-107] The target was fenced, so it has no history.
+#[test]
+fn a_guest_counts_as_fenced_after_the_stop_on_the_source_of_a_failed_migration() {
+    let small = guest("start", PLANNED)
+        .constraint(&ban("vm", "one"))
+        .constraint(&ban("vm", "two"))
+        .history(0, entry("vm", "migrate_to", 1).replace("interval=", ENDS));
+    assert!(is_sequence(&with_fencing(small), &["vm_stop_0", "app_start_0"]));
+}
+
+/// [PLAN-9]
+#[test]
+fn a_migration_that_is_pending_on_a_lost_node_is_stopped_on_its_remote_target() {
+    let pending = entry("vm", "migrate_to", 193)
+        .replace("interval=", &ENDS.replace("two", "far"))
+        .replace(r#"op-status="0""#, r#"op-status="-1""#);
+    let small = with_fencing(TestCluster::of(2))
+        .resource(FAR)
+        .primitive("vm", &[("allow-migrate", "true")], "")
+        .state(0, LOST)
+        .history(0, pending)
+        .history(1, connection("far", "start", 0))
+        .status("<node_state id='far' uname='far' remote_node='true' in_ccm='true'/>");
+    assert!(!has(&small, "vm_stop_0 far"), "upstream");
+    assert!(has(&small.status(PLANNED), "vm_stop_0 far"));
 }
