@@ -61,7 +61,7 @@ impl Doubts {
             cib.root(),
             unseen,
             &unreachable.assumed_empty,
-            requests,
+            (requests, &constraints),
             &mut banned_from,
         );
         permitted.retain(|node| remotes.has_no_host(node));

@@ -9,6 +9,7 @@ use sansio::mutant;
 
 use crate::members::ids;
 use crate::placeholders;
+use crate::reach::Constraints;
 use crate::requests::Requests;
 use crate::status::{connections, is_current_failed_start, is_unprobed, running_on};
 
@@ -37,7 +38,7 @@ impl Remotes {
         cib: NodeRef<'_>,
         unseen: BTreeSet<String>,
         unreachable: &BTreeSet<String>,
-        requests: &Requests,
+        (requests, constraints): (&Requests, &Constraints<'_>),
         banned_from: &mut dyn FnMut(&str) -> BTreeSet<String>,
     ) -> Self {
         let may_run = |node: &NodeState<'_>| {
@@ -59,7 +60,11 @@ impl Remotes {
         for node in lost {
             let has_connection = connections(cib).any(|id| id == node.id());
             let absent = &banned_from(node.id()) | &requests.known_stopped(node);
-            let hostless = Hostless::new(node, has_connection, absent);
+            let unrecorded = requests.unrecorded(node, || match placeholders::limits_probes(cib) {
+                true => constraints.allowed_on(node.id()),
+                false => BTreeSet::new(),
+            });
+            let hostless = Hostless::new(node, has_connection, absent, unrecorded);
             found.hostless.insert(node.id().to_owned(), hostless);
         }
         for node in unseen.into_iter().filter(|node| !running.contains(node.as_str())) {
@@ -135,16 +140,23 @@ impl Remotes {
 }
 
 impl Hostless {
-    /// `absent` are the primitives that cannot be active on the node.
-    fn new(node: NodeState<'_>, has_connection: bool, absent: BTreeSet<String>) -> Self {
+    /// `absent` are the primitives that cannot be active on the node, and `unrecorded` those that
+    /// may be active without a history.
+    fn new(
+        node: NodeState<'_>,
+        has_connection: bool,
+        absent: BTreeSet<String>,
+        mut unrecorded: BTreeSet<String>,
+    ) -> Self {
         // A guest ends with its container, so REM-9's wait for the reconnect is enough.
         let awaits_probes = has_connection
             && (node.is_member() || was_stopped_unprobed(node))
             && !mutant::active("REM-8/remove");
         let unprobed = node.histories().filter(|history| awaits_probes && is_unprobed(*history));
         let unprobed = &ids(unprobed) - &absent;
+        unrecorded.extend(ids(node.histories().filter(is_installed)));
         let suspects = match node.histories().next() {
-            Some(_) => Selection::Only(&ids(node.histories().filter(is_installed)) - &absent),
+            Some(_) => Selection::Only(&unrecorded - &absent),
             None => Selection::AllExcept(absent),
         };
         Self { suspects, unprobed }

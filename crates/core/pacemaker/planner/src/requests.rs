@@ -52,11 +52,12 @@ impl Requests {
             if is_followed && is_only_dc || mutant::active("REM-38/weaken") {
                 self.followed.insert(node.id().to_owned());
             }
-            // A request is forgotten once the history is erased, because a probe then follows it.
-            if let Some(requested) = earlier.remove(node.id()) {
-                let probed = ids(node.histories().filter(|it| !is_unprobed(*it)));
-                self.unconfirmed.insert(node.id().to_owned(), &requested & &probed);
+            let Some(mut requested) = earlier.remove(node.id()) else { continue };
+            // A new connection erases the history. A probe or a claim then shows the result.
+            if is_connected {
+                requested = &requested & &ids(node.histories().filter(|it| !is_unprobed(*it)));
             }
+            self.unconfirmed.insert(node.id().to_owned(), requested);
         }
     }
 
@@ -66,8 +67,24 @@ impl Requests {
             return BTreeSet::new();
         }
         let mut others = ids(node.histories().filter(|it| !is_stopped(*it)));
-        others.extend(self.unconfirmed.get(node.id()).into_iter().flatten().cloned());
+        others.extend(self.unconfirmed_on(node));
         &ids(node.histories()) - &others
+    }
+
+    /// [REM-9] The primitives that a lost host may have started on a remote node without a history
+    /// there. `unprobed` finds those that may run on the node without a probe.
+    pub(crate) fn unrecorded(
+        &self,
+        node: NodeState<'_>,
+        unprobed: impl FnOnce() -> BTreeSet<String>,
+    ) -> BTreeSet<String> {
+        let mut all = if self.followed.contains(node.id()) { BTreeSet::new() } else { unprobed() };
+        all.extend(self.unconfirmed_on(node));
+        &all - &ids(node.histories())
+    }
+
+    fn unconfirmed_on(&self, node: NodeState<'_>) -> impl Iterator<Item = String> {
+        self.unconfirmed.get(node.id()).into_iter().flatten().cloned()
     }
 }
 
@@ -148,6 +165,21 @@ pub(crate) mod tests {
             let inputs = [before.clone(), after.replace(old, new), after.clone()];
             assert!(waits(&mut planner(), &inputs), "{new}");
         }
+    }
+
+    #[test]
+    fn a_resource_that_is_not_probed_waits_if_it_may_have_been_started() {
+        let unprobed = |host| {
+            let location = "</resources><constraints><rsc_location id='l' rsc='db' node='far' \
+                score='100' resource-discovery='never'/></constraints>";
+            let cib = cib(host, PROBED).replace("lrm_resource id='db'", "lrm_resource id='other'");
+            cib.replace("</resources>", location)
+        };
+        assert!(waits(&mut planner(), &[unprobed(LOST)]), "this DC is new");
+        let mut planner = planner();
+        assert!(!waits(&mut planner, &[unprobed(JOINED), unprobed(LOST)]));
+        planner.note_unconfirmed("far", "db");
+        assert!(waits(&mut planner, &[unprobed(LOST), unprobed(LOST)]));
     }
 
     #[test]

@@ -159,7 +159,12 @@ impl Transition {
     /// started or promoted something there, and has not succeeded.
     pub(crate) fn unconfirmed_on_remotes(&self) -> impl Iterator<Item = (&str, &str)> {
         let open = self.current.iter().flat_map(|GraphRun { exec, .. }| {
-            exec.actions().filter(|(at, _)| exec.is_in_flight(*at) || exec.is_failed(*at))
+            exec.actions().filter(|(at, action)| {
+                // The service can arrive before its `migrate_from` is initiated.
+                let may_arrive =
+                    action.header.operation == Task::MigrateFrom && !exec.is_confirmed(*at);
+                exec.is_in_flight(*at) || exec.is_failed(*at) || may_arrive
+            })
         });
         let activating = open.map(|(_, action)| action).filter(|action| {
             action.header.router.is_some()
