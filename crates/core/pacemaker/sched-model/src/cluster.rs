@@ -113,12 +113,10 @@ pub struct Cluster {
     pub rsc_defaults: AttrSets,
     /// The instance attributes in `rsc_defaults`, which are deprecated.
     pub rsc_default_params: AttrSets,
-    /// Bundle containers that must stop after a failure. The stops are created when all history has
-    /// been unpacked, because only then is each container's node known.
-    pub containers_to_stop: Vec<RscIdx>,
-    /// [PLAN-9] The targets of the migrations that are pending on unclean nodes. These stops are
-    /// created at that time too, because only then is it known whether a remote node is online.
-    pub targets_to_stop: Vec<(RscIdx, NodeIdx)>,
+    /// The stops to create when all history has been unpacked. A failed bundle container has no
+    /// node here, because that is known only then. [PLAN-9] The target of a lost migration has one,
+    /// but only then is it known whether a remote node is online.
+    pub deferred_stops: Vec<(RscIdx, Option<NodeIdx>)>,
     /// [SCHED-106] The resources that are presumed active on guests without a connection.
     pub awaiting_reconnect: Vec<(NodeIdx, RscIdx)>,
     /// The guests for which that presumption was given up, because the plan would stop them.

@@ -139,7 +139,7 @@ impl Scheduler<'_> {
         for (node, rsc) in self.transition.unconfirmed_on_remotes() {
             self.planner.note_unconfirmed(node, rsc);
         }
-        let hosts = cib_status::cluster_nodes(observed.cib.root()).map(|node| node.id());
+        let hosts = cib_status::cluster_nodes(observed.cib.root()).map(cib_status::NodeState::id);
         let hosts = hosts.filter(|id| self.nodes.lists_pending_actions(id));
         self.planner.set_complete_hosts(hosts.map(str::to_owned).collect());
         let mut input = self.planner.prepare(observed.cib, unpack_options);

@@ -419,12 +419,11 @@ impl Cluster {
             }
             Task::MigrateTo if self[op.node].unclean => {
                 let target = self.histories[op.entry].migrate_target();
-                match target.and_then(|name| self.node_named(name)) {
-                    Some(target) if self.verdict.is_planned => {
-                        self.targets_to_stop.push((rsc, target))
-                    }
-                    Some(target) => _ = self.task_action(rsc, Task::Stop, Some(target), false),
-                    None => {}
+                let target = target.and_then(|name| self.node_named(name));
+                if target.is_some() && self.verdict.is_planned {
+                    self.deferred_stops.push((rsc, target));
+                } else if target.is_some() {
+                    self.task_action(rsc, Task::Stop, target, false);
                 }
             }
             _ => {}

@@ -435,7 +435,7 @@ impl Cluster {
                 self[rsc].flags.insert(FAILED);
                 match self[rsc].container {
                     Some(container) if self.is_bundled(rsc) => {
-                        self.containers_to_stop.push(container);
+                        self.deferred_stops.push((container, None));
                     }
                     Some(container) => {
                         self.task_action(container, Task::Stop, Some(node), false);

@@ -35,12 +35,9 @@ impl Cluster {
         if self.verdict.is_planned && self.resources.iter().any(is_unlinked) {
             (0..self.histories.states.len()).for_each(|at| self.link_orphaned_fillers(at));
         }
-        for (rsc, target) in std::mem::take(&mut self.targets_to_stop) {
-            self.task_action(rsc, Task::Stop, Some(target), false);
-        }
-        for container in std::mem::take(&mut self.containers_to_stop).into_iter().rev() {
-            if let Some(node) = self.current_node(container) {
-                self.task_action(container, Task::Stop, Some(node), false);
+        for (rsc, node) in std::mem::take(&mut self.deferred_stops).into_iter().rev() {
+            if let Some(node) = node.or_else(|| self.current_node(rsc)) {
+                self.task_action(rsc, Task::Stop, Some(node), false);
             }
         }
         for node in self.node_order.clone() {
