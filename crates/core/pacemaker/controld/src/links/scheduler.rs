@@ -8,10 +8,14 @@ use messaging::ipc::{Codec, Flags, IpcError};
 use sansio::edge::{Channel, Level};
 
 use super::ipc::{IpcLink, LinkInput, STARTUP_ATTEMPTS};
+use crate::fsm::Fsm;
 use crate::message::CrmMessage;
 use crate::runtime::{LinkId, Runtime, Timer};
 
 const RETRY: Duration = Duration::from_secs(1);
+/// [CTRL-32] The limit during a shutdown, which pacemakerd also begins if the scheduler cannot start.
+/// No resource is recovered while the DC waits.
+const SHUTDOWN_ATTEMPTS: u32 = 10;
 
 #[derive(Debug)]
 pub(crate) enum SchedulerEvent {
@@ -71,6 +75,7 @@ impl SchedulerLink {
     pub(crate) fn handle(
         &mut self,
         rt: &mut Runtime,
+        fsm: &Fsm,
         input: LinkInput<'_>,
     ) -> Option<SchedulerEvent> {
         match input {
@@ -90,18 +95,19 @@ impl SchedulerLink {
                     && reply.root().attr("reference") == self.sent.as_ref().map(|it| &*it.tag);
                 Some(SchedulerEvent::Reply(reply))
             }
-            LinkInput::Closed(reason) => self.on_closed(rt, reason),
+            LinkInput::Closed(reason) => self.on_closed(rt, fsm, reason),
         }
     }
 
-    fn on_closed(&mut self, rt: &mut Runtime, reason: &str) -> Option<SchedulerEvent> {
+    fn on_closed(&mut self, rt: &mut Runtime, fsm: &Fsm, reason: &str) -> Option<SchedulerEvent> {
+        let attempts = self.ipc.attempts();
+        let limit = if fsm.is_shutting_down() { SHUTDOWN_ATTEMPTS } else { STARTUP_ATTEMPTS };
         if self.ipc.mark_closed(rt) {
             let text =
                 format!("Lost connection to the scheduler (will attempt to reconnect): {reason}");
             rt.log(Level::Critical, text);
-        } else if self.ipc.attempts() >= STARTUP_ATTEMPTS {
-            let text =
-                format!("Could not connect to the scheduler {STARTUP_ATTEMPTS} times: {reason}");
+        } else if attempts >= limit {
+            let text = format!("Could not connect to the scheduler {attempts} times: {reason}");
             rt.fail(Level::Error, text);
             return None;
         }

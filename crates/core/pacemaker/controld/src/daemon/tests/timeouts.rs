@@ -235,7 +235,7 @@ fn a_large_input_is_compressed_only_for_a_scheduler_that_may_not_read_parts() {
     assert!(is_compressed(&mut kit));
     let ack = Codec::default().response(1, Flags::NONE, b"<ack/>").unwrap();
     let marked = MultipartCodec::default().split(ack, BUFFER_DEFAULT).unwrap().remove(0);
-    kit.core.scheduler.handle(&mut kit.core.rt, LinkInput::Frame(&marked));
+    kit.core.scheduler.handle(&mut kit.core.rt, &kit.core.fsm, LinkInput::Frame(&marked));
     assert!(!is_compressed(&mut kit));
     kit.disconnect("pengine");
     kit.advance(2);
@@ -316,6 +316,19 @@ fn the_scheduler_has_two_minutes_to_start() {
     kit.absent = "pengine";
     kit.disconnect("pengine");
     assert_exits_after_two_minutes(&mut kit);
+}
+
+/// [CTRL-32]
+#[test]
+fn a_dc_that_is_shutting_down_waits_only_ten_seconds_for_its_scheduler() {
+    let mut kit = Kit::idle_dc();
+    kit.absent = "pengine";
+    kit.disconnect("pengine");
+    kit.input(sansio::edge::Input::Stop);
+    kit.advance(8);
+    assert_eq!(kit.exit, None);
+    kit.advance(4);
+    assert!(kit.exit.is_some_and(|status| status != 0), "{:?}", kit.sent.last());
 }
 
 #[test]
