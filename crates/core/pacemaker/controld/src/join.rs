@@ -330,7 +330,7 @@ impl MemberJoin<'_> {
                 _ => continue,
             };
             if let Some(name) = remote.xml_id() {
-                self.nodes.set_remote(self.rt.now(), name, state, remote.attr("connection_host"));
+                self.nodes.adopt_remote(self.rt.now(), name, state, remote.attr("connection_host"));
             }
         }
     }

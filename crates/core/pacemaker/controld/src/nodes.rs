@@ -255,6 +255,27 @@ impl Nodes {
         });
     }
 
+    /// Takes a remote node's state from a join result. The first state that a controller learns
+    /// that way is no change, and the node may even have been lost since.
+    pub(crate) fn adopt_remote(
+        &mut self,
+        now: Now,
+        name: &str,
+        state: MembershipState,
+        host: Option<&str>,
+    ) {
+        if self.cache().remote_named(name).is_none_or(|it| it.state.is_none()) {
+            if state == MembershipState::Member {
+                self.connected_at.insert(name.to_ascii_lowercase(), now.mono);
+            }
+            self.with_cache(|peers| {
+                peers.get_or_insert_remote(name);
+                peers.silently(|it| it.set_remote_state(now, name, state));
+            });
+        }
+        self.set_remote(now, name, state, host);
+    }
+
     pub(crate) fn remote_connected_at(&self, name: &str) -> Option<Mono> {
         self.connected_at.get(&name.to_ascii_lowercase()).copied()
     }

@@ -118,8 +118,9 @@ impl Scheduler<'_> {
         self.transition.missed_failures.on_input(self.rt, self.attrd, cib);
         let configured = configured_nodes(cib);
         self.nodes.with_cache(|peers| peers.set_configured(&configured));
-        self.nodes
-            .with_cache(|peers| peers.set_remotes_silently(self.rt.now(), &remote_nodes_in(cib)));
+        self.nodes.with_cache(|peers| {
+            peers.silently(|it| it.set_remotes(self.rt.now(), &remote_nodes_in(cib)))
+        });
         self.watchdog.presume_from(cib, self.nodes.roster());
         let has_sbd = self.rt.machine().has_sbd();
         let view = DcView { now: self.rt.now(), fsm: self.fsm, nodes: self.nodes, has_sbd };

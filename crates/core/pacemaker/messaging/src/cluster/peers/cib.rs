@@ -69,11 +69,11 @@ impl PeerCache {
         }
     }
 
-    /// Like [`PeerCache::set_remotes`], but without events. The CIB may be older than the latest
-    /// announcement of a node's state, so its contents must not be reported as changes.
-    pub fn set_remotes_silently(&mut self, now: Now, nodes: &[RemoteNode]) {
+    /// Applies `update` without events, for states that are learned second-hand. The CIB or a join
+    /// result may be older than the latest change, so its contents must not be reported as changes.
+    pub fn silently(&mut self, update: impl FnOnce(&mut Self)) {
         let event_count = self.events.len();
-        self.set_remotes(now, nodes);
+        update(self);
         self.events.truncate(event_count);
     }
 

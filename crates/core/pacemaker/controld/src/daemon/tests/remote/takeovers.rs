@@ -46,3 +46,19 @@ fn a_takeover_that_the_node_has_not_reported_forces_probes() {
         assert_eq!(kit.count("cib_shm", &[ENTRIES]), usize::from(!is_reported));
     }
 }
+
+#[test]
+fn the_first_state_of_a_remote_node_in_a_join_result_is_not_journaled() {
+    let mut kit = Kit::new();
+    let head = "crm_sys_to='crmd' crm_sys_from='dc' join_id='7' crm_feature_set='3.19.6'";
+    for (state, events) in [("member", 0), ("member", 0), ("lost", 1)] {
+        kit.receive(2, &message("join_offer", head, ""));
+        let list = format!("<nodes><node id='far' node_state='{state}'/></nodes></");
+        let result = message("join_ack_nack", &format!("{head} join_ack_nack='true'"), "");
+        let (start, end) = result.rsplit_once("</").unwrap();
+        kit.receive(2, &format!("{start}{list}{end}"));
+        let known = kit.core.nodes.cache().remote_named("far").and_then(|it| it.state);
+        assert_eq!(known.map(|it| it.name()), Some(state));
+        assert_eq!(kit.count("journal", &["\"far\""]), events, "{state}");
+    }
+}
