@@ -41,6 +41,12 @@ pub(crate) fn require_stopped() -> Result<(), Error> {
     Ok(())
 }
 
+/// Whether this machine runs the remote executor instead of Corosync.
+pub(crate) fn is_remote_node() -> bool {
+    let runs = |name: &str| !host::procfs::root_daemons_named(name).is_empty();
+    runs(&"pacemaker-remoted"[..NAME_LENGTH]) && !runs("corosync")
+}
+
 /// Creates the user `hacluster` and Pacemaker's directories, as systemd does at each boot.
 pub(crate) fn create_user_and_directories() -> Result<(), Error> {
     run(command("systemd-sysusers").arg("pacemaker.conf"))?;

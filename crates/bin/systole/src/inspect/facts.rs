@@ -37,17 +37,20 @@ const ITERATIONS: NonZeroU32 = NonZeroU32::new(50_000).unwrap();
 const SBD_WATCHDOG_DEFAULT: &str = "5";
 
 pub(super) fn of_this_node(salt: u64) -> NodeFacts {
-    let conf = settings::corosync_conf(&settings::corosync_conf_path());
+    // A remote node does not use corosync.conf, even if a package has installed one.
+    let read_conf = || settings::corosync_conf(&settings::corosync_conf_path());
+    let conf = (!crate::system::is_remote_node()).then(read_conf).transpose();
     let mut facts = NodeFacts {
         unloaded_environment: running::unloaded_environment(),
         versions: Some(running::versions()),
-        ..public_facts(conf.as_ref().ok(), salt)
+        ..public_facts(conf.as_ref().ok().and_then(Option::as_ref), salt)
     };
     let mut key_files = vec![(
         "Pacemaker Remote key",
         settings::pacemaker("authkey_location", "/etc/pacemaker/authkey"),
     )];
     let conf = conf.map(|conf| {
+        let Some(conf) = conf else { return };
         key_files.push((
             "Corosync key",
             conf.keys

@@ -13,6 +13,7 @@ use serde::de::DeserializeOwned;
 use super::corosync::CorosyncClient;
 use super::questions::{self, Question};
 use super::{InspectError, stack};
+use crate::system::is_remote_node;
 
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(15);
 /// Responses have no descriptor to wait on, so they are polled between events.
@@ -28,6 +29,8 @@ enum PeerError {
     NoResponder,
     #[error("the local Corosync is stopped or does not respond")]
     NoCorosync,
+    #[error("this is a remote node, and only a cluster node can ask them")]
+    OnRemoteNode,
     #[error(transparent)]
     Query(QueryFailure),
     /// This process could not answer for the local node.
@@ -125,7 +128,8 @@ fn ask_locally(question: Question, timeout: Duration) -> Result<Answer, PeerErro
 
 fn without_cluster() -> Outcome {
     let local = nix::unistd::gethostname().unwrap_or_default().to_string_lossy().into_owned();
-    (local, BTreeMap::from([("the other nodes".to_owned(), Err(PeerError::NoCorosync))]))
+    let reason = if is_remote_node() { PeerError::OnRemoteNode } else { PeerError::NoCorosync };
+    (local, BTreeMap::from([("the other nodes".to_owned(), Err(reason))]))
 }
 
 /// Runs a query against the local Corosync until it has finished.

@@ -37,6 +37,12 @@ pub(super) fn other_tools_work(pair: Pair) {
     use_tools(&RemoteLab::with_service(pair.spec_with(rule)));
 }
 
+pub(super) fn check_on_the_node(pair: Pair) {
+    let lab = RemoteLab::with_service(pair.spec());
+    let report = lab.ok(REMOTE, "rm -f /etc/corosync/corosync.conf; systole check; true");
+    assert!(report.contains("this is a remote node") && !report.contains("unreadable"), "{report}");
+}
+
 fn use_tools(lab: &RemoteLab) {
     assert_eq!(lab.ok(REMOTE, "crm_node --name"), "n3");
     let status = lab.ok(REMOTE, "crm_mon -1");

@@ -78,6 +78,7 @@ macro_rules! cluster {
                 our_remoted: $cluster, Ours,
                 a_cut_off_node_resets_itself_with_sbd: watchdog::cut_off,
                 an_idle_node_is_released_from_sbd: watchdog::released,
+                the_node_is_checked_without_corosync: basics::check_on_the_node,
                 full_nodes_are_removed_while_connected: shells::pcs_while_connected,
                 the_cluster_reconnects_after_a_shutdown: basics::reconnect_after_shutdown,
                 a_dead_node_is_retried_without_fencing: failures::retried_without_fencing,
