@@ -7,6 +7,7 @@
 use ha_xml::{Document, EditError, NodeId, NodeRef};
 use pcmk_proto::cib::{Call, CallOptions, Operation};
 use pcmk_types::codes::ReturnCode;
+use sched_model::rules::{RuleContext, is_ruled_out};
 
 use crate::cib_source::CibSource;
 use crate::errno::{EINVAL, ENOMSG};
@@ -97,6 +98,19 @@ pub(crate) fn find(
     let root = output.root();
     let children: Vec<NvPair> = root.elements().map(pair).collect();
     Ok(if children.is_empty() { Matches::One(pair(root)) } else { Matches::Several(children) })
+}
+
+/// The ID of the set with the selected pair, if the set's rule keeps it from applying now.
+pub(crate) fn ruled_out_set(
+    cib: &mut CibSource,
+    selector: AttributeSelector<'_>,
+) -> Option<String> {
+    let found = query_xpath(cib, &format!("{}/..", xpath(selector).ok()?)).ok()?;
+    let clock = crate::times::local_now();
+    let (now, utc_offset_s) = (clock.epoch_s, clock.utc_offset_s);
+    let context = RuleContext { now, utc_offset_s, ..RuleContext::default() };
+    let set = Some(found.root()).filter(|set| is_ruled_out(*set, &context))?;
+    set.xml_id().map(str::to_owned)
 }
 
 /// Sets the selected pair, and creates it if it does not exist.

@@ -2,7 +2,7 @@
 
 use compare::xml::random::Rng;
 
-use crate::beside::{SandboxPair, words};
+use crate::beside::{Sandbox, SandboxPair, Side, words};
 
 pub(crate) const CIB: &str = include_str!("values.xml");
 
@@ -264,4 +264,23 @@ fn lines_from_seeds() {
         crate::cibadmin::seeds(24).map(|seed| line(&mut Rng::new(seed))).collect();
     let different = on_fresh_files(&both, "crm_attribute", CIB, &lines);
     assert!(different.is_empty(), "{different}");
+}
+
+#[test]
+fn a_value_in_a_set_that_does_not_apply_gets_a_warning() {
+    for (year, is_warned) in [(2001, true), (2999, false)] {
+        let set = format!(
+            "<crm_config><cluster_property_set id='window'><rule id='window-rule' score='0'>\
+             <date_expression id='window-date' operation='lt' end='{year}-01-01'/></rule>\
+             <nvpair id='window-on' name='maintenance-mode' value='false'/></cluster_property_set>"
+        );
+        let mut place = Sandbox::new(Side::Ours);
+        place.put("cib.xml", &CIB.replacen("<crm_config>", &set, 1));
+        place.set("CIB_file", "cib.xml");
+        for line in ["-n maintenance-mode -v true", "-n maintenance-mode -G"] {
+            let result = place.run("crm_attribute", &words(line), "");
+            assert_eq!(result.code, Some(0), "{line}");
+            assert_eq!(result.err.contains("its set window"), is_warned, "{line} {year}");
+        }
+    }
 }

@@ -54,6 +54,19 @@ pub fn applies(element: NodeRef<'_>, context: &RuleContext<'_>) -> bool {
     evaluate_with(context, |context, findings| rules::evaluate_all(element, context, findings))
 }
 
+/// Whether a set's rules are not satisfied now, whatever the node or operation. A rule that tests
+/// the agent counts only if `context` has one.
+pub fn is_ruled_out(set: NodeRef<'_>, context: &RuleContext<'_>) -> bool {
+    let is_undecided = |it: NodeRef<'_>| {
+        it.attr("id-ref").is_some()
+            || it.is("expression")
+            || it.is("op_expression")
+            || it.is("rsc_expression") && context.agent.is_none()
+    };
+    let context = RuleContext { reports: None, next_change: None, ..*context };
+    !set.descendants().any(is_undecided) && !applies(set, &context)
+}
+
 /// Whether a rule is satisfied.
 pub fn is_satisfied(rule: NodeRef<'_>, context: &RuleContext<'_>) -> bool {
     evaluate_with(context, |context, findings| rules::evaluate(rule, context, findings))

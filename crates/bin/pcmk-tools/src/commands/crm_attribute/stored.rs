@@ -11,7 +11,8 @@ use super::target::TargetNode;
 use crate::attributes::{self, AttributeError, AttributeSelector, Matches, NvPair};
 use crate::cib_source::CibSource;
 use crate::errno::{EINVAL, ENOTUNIQ, ENXIO};
-use crate::output::Output;
+use crate::output::{Format, Output};
+use crate::print::print_error;
 
 pub(super) fn execute(
     args: &CrmAttributeArgs,
@@ -99,9 +100,27 @@ fn query(
         None => found.pairs().to_vec(),
     };
     pairs.iter().for_each(|pair| print_pair(args, pair, None, is_compact, output));
+    if args.pattern.is_none() && !args.quiet {
+        warn_if_ruled_out(selector, cib, output);
+    }
     // If the set has only one pair, a pattern that does not match it is still a success.
     let is_missing = pairs.is_empty() && matches!(found, Matches::Several(_));
     if is_missing { Err(ENXIO) } else { Ok(()) }
+}
+
+/// Warns if the pair is in a set that does not apply, such as that of a past maintenance window.
+fn warn_if_ruled_out(selector: AttributeSelector<'_>, cib: &mut CibSource, output: &Output) {
+    // Agents write to the status section, which has no rules.
+    if selector.section == "status" || output.format() == Format::None {
+        return;
+    }
+    if let Some(set) = attributes::ruled_out_set(cib, selector) {
+        let name = selector.name.or(selector.id).unwrap_or_default();
+        print_error(&format!(
+            "crm_attribute: warning: {name} has no effect now, because the rule of its set {set} is \
+             not satisfied. Edit or delete that set, or choose another one with --set-name.\n"
+        ));
+    }
 }
 
 /// Prints an attribute. Unless `is_compact`, a missing field leaves its separating space.
@@ -194,7 +213,10 @@ fn update(
         return Err(EINVAL);
     }
     match attributes::update(cib, selector, value, args.call_options | CallOptions::SCORE_UPDATE) {
-        Ok(()) => Ok(()),
+        Ok(()) => {
+            warn_if_ruled_out(selector, cib, output);
+            Ok(())
+        }
         Err(AttributeError::Several(pairs)) => {
             print_ambiguous(selector, &pairs, output);
             Err(ENOTUNIQ)

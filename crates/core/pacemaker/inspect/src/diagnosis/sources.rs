@@ -73,7 +73,12 @@ impl Diagnosis {
             );
         }
         scopes.extend(self.section("crm_config").into_iter().flat_map(NodeRef::elements));
-        scopes.retain(|set| !self.is_out_of_date(*set));
+        let agent = match subject {
+            Subject::Resource(rsc) => self.plan[rsc].def.agent(),
+            Subject::Node(_) => None,
+        };
+        let context = RuleContext { agent, ..self.plan.rule_context() };
+        scopes.retain(|set| !rules::is_ruled_out(*set, &context));
         let is_mentioned = |pair: &NodeRef<'_>| match pair.attr("name") {
             Some("shutdown") if pair.attr("value") == Some("0") => false,
             Some(name) if cause.kind == "health" && name.starts_with("#health") => {
@@ -118,15 +123,6 @@ impl Diagnosis {
             pair.attr("name")?,
             end.map_or_else(|| "by date".to_owned(), |end| format!("until {end}")),
         ))
-    }
-
-    /// Whether a set's rules test only dates, and are not satisfied now.
-    fn is_out_of_date(&self, set: NodeRef<'_>) -> bool {
-        let tests_more = |it: NodeRef<'_>| {
-            it.attr("id-ref").is_some() || it.is("expression") || it.is("rsc_expression")
-        };
-        let context = RuleContext { reports: None, next_change: None, ..self.plan.rule_context() };
-        !set.descendants().any(tests_more) && !rules::applies(set, &context)
     }
 
     /// The operation or default that sets `on-fail` for a failed history entry.

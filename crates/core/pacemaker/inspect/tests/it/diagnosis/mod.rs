@@ -3,6 +3,7 @@
 #![allow(clippy::disallowed_methods, reason = "the test reads its cases")]
 
 mod incidents;
+mod rules;
 mod unconfirmed;
 mod undo;
 
