@@ -41,13 +41,7 @@ fn wrong_state(
     };
     let mut instances = partition.truth.instances_of(member.id());
     let works = instances.any(|(at, it)| at == node && it.serves(Role::Started));
-    let was_found_stopped = partition.status.has_monitor_found_stopped(recorded_on, member.id());
-    let mut all = shown.resources.iter().filter(|it| *it.def.id == *member.id());
-    let is_unmanaged = all.any(|it| !it.is(RscFlags::MANAGED));
     match partition.status.role(recorded_on, member.id()) {
-        // The simulator orders the results of two monitors by their call IDs, and so can miss that the
-        // service has ended.
-        Some(_) if role == Role::Stopped && !works && was_found_stopped && is_unmanaged => None,
         Some(recorded) => {
             (recorded != role).then(|| format!("{role:?}, but its history shows {recorded:?}"))
         }

@@ -97,11 +97,6 @@ impl<'a> Status<'a> {
         self.0.child("status")?.child_with_id("node_state", &id)
     }
 
-    pub(super) fn has_monitor_found_stopped(self, node: Node, rsc: &str) -> bool {
-        let mut entries = self.histories(node, rsc).flat_map(NodeRef::elements);
-        entries.any(|it| it.attr("rc-code") == Some("7") && it.attr("interval") != Some("0"))
-    }
-
     pub(in crate::stacks::whole::generated) fn is_online(self, node: Node) -> bool {
         self.node_state(node).is_some_and(|state| {
             let is_set = |name| !matches!(state.attr(name), None | Some("false" | "0" | "offline"));
