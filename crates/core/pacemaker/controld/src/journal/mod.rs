@@ -62,7 +62,10 @@ fn describe_status_change(change: &Change<'_>, nodes: &Nodes) -> Option<String> 
             format!("History of {} deleted on {}", change.resource_id()?, on()?)
         }
         ChangeKind::TransientAttributes => {
-            let name = name().or_else(|| change.pair_id())?;
+            // A deletion has only the pair's ID, which usually ends with its name.
+            let prefix = format!("status-{}-", change.node_id()?);
+            let name_in_id = || change.pair_id().map(|id| id.strip_prefix(&prefix).unwrap_or(id));
+            let name = name().or_else(name_in_id)?;
             let is_consequence = ["fail-count-", "last-failure-", "shutdown", "#"];
             let is_health = name.starts_with("#health");
             if !is_health && is_consequence.iter().any(|part| name.contains(part)) {

@@ -152,15 +152,17 @@ impl Drafts {
     /// [JOURNAL-6] The open cause that best explains why the DC stops a resource.
     pub(super) fn explain_stop(&self, now: i64, resource: &str) -> Option<usize> {
         let rank = |draft: &Draft| match &draft.cause {
-            Cause::ConfigChanged { description } if mentions(description, resource) => 6,
-            Cause::ActionFailed { resource: failed, .. } if failed == resource => 6,
+            Cause::ConfigChanged { description } if mentions(description, resource) => 7,
+            Cause::ActionFailed { resource: failed, .. } if failed == resource => 7,
             // A respawned daemon rarely makes the DC stop anything.
-            Cause::DaemonFailed { .. } => 3,
-            Cause::ConfigChanged { .. } => 4,
-            Cause::NodeJoined { .. } => 2,
-            Cause::StatusChanged { .. } => 1,
+            Cause::DaemonFailed { .. } => 4,
+            Cause::ConfigChanged { .. } => 5,
+            Cause::NodeJoined { .. } => 3,
+            // An agent changes its promotion score in an action that another change has caused.
+            Cause::StatusChanged { description } if description.contains("master-") => 1,
+            Cause::StatusChanged { .. } => 2,
             Cause::Recheck | Cause::Unknown => 0,
-            _ => 5,
+            _ => 6,
         };
         let known = self.open.iter().copied().filter(|index| self.all[*index].noticed_ms <= now);
         known.max_by_key(|index| rank(&self.all[*index]))

@@ -1,5 +1,6 @@
 //! Incidents from staged journals and logs. The simulator's stack `incidents` covers random faults.
 
+mod attributes;
 mod guests;
 mod reboots;
 

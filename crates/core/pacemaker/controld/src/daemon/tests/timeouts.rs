@@ -320,7 +320,7 @@ fn the_scheduler_has_two_minutes_to_start() {
 
 /// [CTRL-32]
 #[test]
-fn a_dc_that_is_shutting_down_waits_only_ten_seconds_for_its_scheduler() {
+fn a_dc_that_is_shutting_down_gives_up_its_scheduler_after_ten_attempts() {
     let mut kit = Kit::idle_dc();
     kit.absent = "pengine";
     kit.disconnect("pengine");
