@@ -6,7 +6,7 @@ use pcmk_types::key::split_op_key;
 use sched_model::{ActionFlags, ActionIdx, Cluster, NodeIdx, ResourceKind, RscFlags, RscIdx};
 
 use super::members::MemberTallies;
-use crate::common::resources::member_task;
+use crate::common::resources::{instances_of, member_task};
 
 /// The flags of a pseudo-action until a member's action clears one of them.
 const INITIAL_FLAGS: ActionFlags =
@@ -84,6 +84,9 @@ fn bundle_action_flags(
             }
             return flags;
         }
+        if matches!(task, Task::Stop | Task::Stopped) && stops_only_primitive(cluster, rsc, inner) {
+            return collective_action_flags(cluster, tallies, inner, action, node);
+        }
         if cluster.actions[action].task == Task::Running && stays_empty(cluster, inner) {
             cluster.actions.set_flag(action, ActionFlags::RUNNABLE, false);
             return collective_action_flags(cluster, tallies, rsc, action, node)
@@ -91,6 +94,14 @@ fn bundle_action_flags(
         }
     }
     collective_action_flags(cluster, tallies, rsc, action, node)
+}
+
+/// [SCHED-143] Whether a bundle's primitive counts as active although none of its containers does.
+fn stops_only_primitive(cluster: &Cluster, bundle: RscIdx, inner: RscIdx) -> bool {
+    let is_active = |rsc: &RscIdx| !cluster[*rsc].running_on.is_empty();
+    cluster.verdict.is_planned
+        && cluster[inner].children.iter().any(is_active)
+        && !instances_of(cluster, bundle).iter().any(is_active)
 }
 
 /// [SCHED-117] Whether a bundle's primitive cannot run in any container.

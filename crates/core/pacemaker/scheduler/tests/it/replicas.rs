@@ -401,3 +401,13 @@ fn a_dependent_does_not_start_after_containers_that_cannot_be_connected() {
     };
     assert_eq!(has(small, |it| it.starts_with("app_start_0")), [true, false]);
 }
+
+/// [SCHED-143]
+#[test]
+fn a_bundle_stops_if_only_its_primitive_counts_as_active() {
+    let small = || {
+        let small = hosts(with_fencing(TestCluster::of(2)), ("stop", 0), ("stop", 0));
+        with_guest(small, 0)
+    };
+    assert_eq!(has(small, |it| it.starts_with("db_stopped_0")), [false, true]);
+}

@@ -25,6 +25,10 @@ fn the_guarantees_hold_with_bundles() {
         (11460, "[SCHED-22] a promotable clone is interleaved with a bundle"),
         (18650, "[SCHED-81] a bundle with a container on a remote node is deleted"),
         (18907, "[SCHED-39] a one-way order blocks the start in one of two replicas"),
+        (
+            20077,
+            "[SCHED-143] a replaced CIB shows primitives in the stopped containers of two bundles",
+        ),
         (20147, "[REM-15] the cluster shuts down while a replica's connection moves"),
     ] {
         let case = draw::bundles_case(seed, draw::node_count(seed));
