@@ -118,7 +118,7 @@ fn warn_if_ruled_out(selector: AttributeSelector<'_>, cib: &mut CibSource, outpu
         let name = selector.name.or(selector.id).unwrap_or_default();
         print_error(&format!(
             "crm_attribute: warning: {name} has no effect now, because the rule of its set {set} is \
-             not satisfied. Edit or delete that set, or choose another one with --set-name.\n"
+             not satisfied. Edit or delete that set.\n"
         ));
     }
 }

@@ -8,13 +8,13 @@ use messaging::ipc::{Codec, Flags, IpcError};
 use sansio::edge::{Channel, Level};
 
 use super::ipc::{IpcLink, LinkInput, STARTUP_ATTEMPTS};
-use crate::fsm::Fsm;
+use crate::fsm::{Fsm, State};
 use crate::message::CrmMessage;
 use crate::runtime::{LinkId, Runtime, Timer};
 
 const RETRY: Duration = Duration::from_secs(1);
 /// [CTRL-32] The limit during a shutdown, which pacemakerd also begins if the scheduler cannot start.
-/// No resource is recovered while the DC waits.
+/// It applies only while the DC needs a graph, because no resource is recovered then.
 const SHUTDOWN_ATTEMPTS: u32 = 10;
 
 #[derive(Debug)]
@@ -101,7 +101,8 @@ impl SchedulerLink {
 
     fn on_closed(&mut self, rt: &mut Runtime, fsm: &Fsm, reason: &str) -> Option<SchedulerEvent> {
         let attempts = self.ipc.attempts();
-        let limit = if fsm.is_shutting_down() { SHUTDOWN_ATTEMPTS } else { STARTUP_ATTEMPTS };
+        let is_stalled = fsm.is_shutting_down() && matches!(fsm.state(), State::Scheduling(_));
+        let limit = if is_stalled { SHUTDOWN_ATTEMPTS } else { STARTUP_ATTEMPTS };
         if self.ipc.mark_closed(rt) {
             let text =
                 format!("Lost connection to the scheduler (will attempt to reconnect): {reason}");

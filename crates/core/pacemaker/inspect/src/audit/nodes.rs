@@ -18,7 +18,7 @@ pub(crate) fn check(evidence: &Evidence, report: &mut Report) {
             "no-answer",
             node,
             format!("{node} could not be checked: {reason}."),
-            "Run the check again when the node can answer.",
+            "Run the check on a cluster node when the node can answer.",
         );
     }
     compare_files(evidence, report);
@@ -36,7 +36,7 @@ pub(crate) fn check(evidence: &Evidence, report: &mut Report) {
         Some(_) => {}
         None => report
             .not_checked
-            .push("links, votes and Corosync's timeouts: there is no corosync.conf".into()),
+            .push("links, votes and Corosync's timeouts: no corosync.conf was read".into()),
     }
     let clocks = || evidence.nodes.iter().map(|(node, facts)| (facts.clock_ahead_ms, node));
     if let Some((first, last)) = clocks().max().zip(clocks().min())

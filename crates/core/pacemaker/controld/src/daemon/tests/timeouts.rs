@@ -322,12 +322,14 @@ fn the_scheduler_has_two_minutes_to_start() {
 #[test]
 fn a_dc_that_is_shutting_down_gives_up_its_scheduler_after_ten_attempts() {
     let mut kit = Kit::idle_dc();
+    kit.input(sansio::edge::Input::Stop);
+    kit.plan(&plan(50, &start(1, 2, "")));
     kit.absent = "pengine";
     kit.disconnect("pengine");
-    kit.input(sansio::edge::Input::Stop);
-    kit.advance(8);
-    assert_eq!(kit.exit, None);
-    kit.advance(4);
+    kit.advance(15);
+    assert_eq!(kit.exit, None, "the running transition needs no scheduler");
+    kit.refuse_action();
+    kit.advance(2);
     assert!(kit.exit.is_some_and(|status| status != 0), "{:?}", kit.sent.last());
 }
 
