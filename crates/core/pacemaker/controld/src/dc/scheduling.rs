@@ -119,7 +119,7 @@ impl Scheduler<'_> {
         let configured = configured_nodes(cib);
         self.nodes.with_cache(|peers| peers.set_configured(&configured));
         self.nodes.with_cache(|peers| {
-            peers.silently(|it| it.set_remotes(self.rt.now(), &remote_nodes_in(cib)))
+            peers.silently(|it| it.set_remotes(self.rt.now(), &remote_nodes_in(cib)));
         });
         self.watchdog.presume_from(cib, self.nodes.roster());
         let has_sbd = self.rt.machine().has_sbd();
