@@ -77,7 +77,9 @@ fn rare_incidents_get_true_reports() {
 fn incidents_on_remote_nodes_get_true_reports() {
     let faults = [222_002, 222_062, 222_066, 222_192, 222_246, 222_713];
     let shutdowns_and_failed_migrations = [228_227, 228_281, 229_348, 229_772, 229_938, 230_634];
-    for seed in faults.into_iter().chain(shutdowns_and_failed_migrations) {
+    let lost_fencing_requests = [233_472, 233_495];
+    let others = shutdowns_and_failed_migrations.into_iter().chain(lost_fencing_requests);
+    for seed in faults.into_iter().chain(others) {
         let summary = campaign(&Generated::Incidents, seed, CampaignExtent::Seeds(1), None, |_| {});
         assert_eq!(summary.failed, []);
     }

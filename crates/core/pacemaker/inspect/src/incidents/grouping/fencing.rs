@@ -33,12 +33,12 @@ impl Grouper {
         (self.drafts[draft].fencing.get(node) == Some(&FencingState::Abandoned)).then_some(draft)
     }
 
-    /// Only the start of its connection shows the return of a remote node that could not be fenced,
-    /// or of a guest, whose fencing leaves no record.
+    /// Only the start of its connection shows the return of a remote node whose fencing has failed
+    /// or was lost with its requester, or of a guest, whose fencing leaves no record.
     pub(super) fn on_start(&mut self, entry: &Entry, resource: &str) {
         let state = self.absent.get(resource).and_then(|it| self.drafts[*it].fencing.get(resource));
         let is_guest = self.services.container_of(resource).is_some();
-        if matches!(state, Some(FencingState::Failed(_)))
+        if matches!(state, Some(FencingState::Failed(_) | FencingState::Pending))
             || is_guest && !self.services.is_lost(resource)
         {
             self.on_return(entry, resource);

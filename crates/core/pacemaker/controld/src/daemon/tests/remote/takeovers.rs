@@ -58,7 +58,7 @@ fn the_first_state_of_a_remote_node_in_a_join_result_is_not_journaled() {
         let (start, end) = result.rsplit_once("</").unwrap();
         kit.receive(2, &format!("{start}{list}{end}"));
         let known = kit.core.nodes.cache().remote_named("far").and_then(|it| it.state);
-        assert_eq!(known.map(|it| it.name()), Some(state));
+        assert_eq!(known.map(messaging::cluster::MembershipState::name), Some(state));
         assert_eq!(kit.count("journal", &["\"far\""]), events, "{state}");
     }
 }
