@@ -244,15 +244,7 @@ impl Nodes {
         state: MembershipState,
         host: Option<&str>,
     ) {
-        let previous = self.cache().remote_named(name).and_then(|it| it.state);
-        if state == MembershipState::Member && previous != Some(state) {
-            self.connected_at.insert(name.to_ascii_lowercase(), now.mono);
-        }
-        self.with_cache(|peers| {
-            peers.get_or_insert_remote(name);
-            peers.set_remote_host(now, name, host);
-            peers.set_remote_state(now, name, state);
-        });
+        self.update_remote(now, name, state, host, false);
     }
 
     /// Takes a remote node's state from a join result. The first state that a controller learns
@@ -264,16 +256,31 @@ impl Nodes {
         state: MembershipState,
         host: Option<&str>,
     ) {
-        if self.cache().remote_named(name).is_none_or(|it| it.state.is_none()) {
-            if state == MembershipState::Member {
-                self.connected_at.insert(name.to_ascii_lowercase(), now.mono);
-            }
-            self.with_cache(|peers| {
-                peers.get_or_insert_remote(name);
-                peers.silently(|it| it.set_remote_state(now, name, state));
-            });
+        self.update_remote(now, name, state, host, true);
+    }
+
+    fn update_remote(
+        &mut self,
+        now: Now,
+        name: &str,
+        state: MembershipState,
+        host: Option<&str>,
+        is_adopted: bool,
+    ) {
+        let previous = self.cache().remote_named(name).and_then(|it| it.state);
+        if state == MembershipState::Member && previous != Some(state) {
+            self.connected_at.insert(name.to_ascii_lowercase(), now.mono);
         }
-        self.set_remote(now, name, state, host);
+        self.with_cache(|peers| {
+            peers.get_or_insert_remote(name);
+            peers.set_remote_host(now, name, host);
+            let set_state = |peers: &mut PeerCache| peers.set_remote_state(now, name, state);
+            if is_adopted && previous.is_none() {
+                peers.silently(set_state);
+            } else {
+                set_state(peers);
+            }
+        });
     }
 
     pub(crate) fn remote_connected_at(&self, name: &str) -> Option<Mono> {

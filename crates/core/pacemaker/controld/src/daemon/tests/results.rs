@@ -335,3 +335,14 @@ fn of_the_built_in_attributes_only_health_is_recorded_as_a_cause() {
         assert_eq!(kit.count("journal", &["Transient attribute change"]), events, "{name}");
     }
 }
+
+#[test]
+fn a_deleted_attribute_is_recorded_without_the_prefix_of_its_id() {
+    let mut kit = Kit::idle_dc();
+    let diff = "<notify t='cib_notify' subt='cib_diff_notify'><cib_update_result><diff format='2'>\
+                <change operation='delete' path=\"/cib/status/node_state[@id='2']/transient_attributes\
+                [@id='2']/instance_attributes[@id='s']/nvpair[@id='status-2-master-db']\"/>\
+                </diff></cib_update_result></notify>";
+    kit.event("cib_shm", diff);
+    assert_eq!(kit.count("journal", &["Transient attribute change: master-db on n2"]), 1);
+}

@@ -48,8 +48,10 @@ fn a_takeover_that_the_node_has_not_reported_forces_probes() {
 }
 
 #[test]
-fn the_first_state_of_a_remote_node_in_a_join_result_is_not_journaled() {
+fn the_first_state_of_a_remote_node_in_a_join_result_causes_no_event_or_alert() {
     let mut kit = Kit::new();
+    let options = "<found><crm_config/><alerts><alert id='a' path='/bin/tell'/></alerts></found>";
+    kit.load_options(&ha_xml::Document::parse(options.as_bytes()).expect("XML"));
     let head = "crm_sys_to='crmd' crm_sys_from='dc' join_id='7' crm_feature_set='3.19.6'";
     for (state, events) in [("member", 0), ("member", 0), ("lost", 1)] {
         kit.receive(2, &message("join_offer", head, ""));
@@ -60,5 +62,6 @@ fn the_first_state_of_a_remote_node_in_a_join_result_is_not_journaled() {
         let known = kit.core.nodes.cache().remote_named("far").and_then(|it| it.state);
         assert_eq!(known.map(messaging::cluster::MembershipState::name), Some(state));
         assert_eq!(kit.count("journal", &["\"far\""]), events, "{state}");
+        assert_eq!(kit.count("lrmd", &["CRM_alert_node=\"far\""]), events, "{state}");
     }
 }
