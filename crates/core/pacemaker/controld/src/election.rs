@@ -36,6 +36,10 @@ impl DcElection {
         }
     }
 
+    pub(crate) fn rank_last(&mut self, rt: &Runtime) {
+        self.0.iter_mut().for_each(|election| election.rank_last(rt.now()));
+    }
+
     /// Handles a `vote` or `no-vote` message.
     pub(crate) fn on_vote(
         &mut self,

@@ -309,6 +309,8 @@ pub(crate) enum Signal {
     DcTimeout,
     /// An election is needed, for this reason.
     Elect(String),
+    /// An election is needed, which this node should lose.
+    Yield,
     ElectionWon,
     ElectionLost,
     JoinOffer(Document),
@@ -352,7 +354,7 @@ impl Signal {
         match self {
             Self::Started | Self::ElectionLost => "I_PENDING",
             Self::DcTimeout => "I_DC_TIMEOUT",
-            Self::Elect(_) => "I_ELECTION",
+            Self::Elect(_) | Self::Yield => "I_ELECTION",
             Self::ElectionWon => "I_ELECTION_DC",
             Self::JoinOffer(_) => "I_JOIN_OFFER",
             Self::JoinResult(_) | Self::JoinConfirm(_) => "I_JOIN_RESULT",

@@ -1,5 +1,5 @@
 //! Members with full, read-only or slow disks recover a resource and readmit the fenced peer,
-//! and none of their daemons exits.
+//! and none of their daemons exits. A DC whose scheduler cannot use its directory leaves cleanly.
 
 use std::time::Duration;
 
@@ -20,6 +20,7 @@ const FULL: &str = "for d in /var/lib/corosync /var/lib/pacemaker; do \
 tests! {
     full: survivors_stay(FULL);
     read_only: survivors_stay(&inject("error=EROFS"));
+    unusable_scheduler_directory: dc_hands_over();
     slow: survivors_stay(&inject("delay_enter=8000000"));
 }
 
@@ -78,4 +79,34 @@ fn survivors_stay(fault: &str) {
     lab.start_stack(&[3]).unwrap();
     runs_on(3);
     assert_eq!(daemons(), before);
+}
+
+/// [CTRL-92] A new scheduler refuses a directory that it cannot write, and pacemakerd then shuts down.
+fn dc_hands_over() {
+    let mut spec = Spec::new(3);
+    spec.mix = Mix::parse("ours").unwrap();
+    spec.dist = Some(tree());
+    let (lab, _machine) = light(spec);
+    lab.start_stack(&[1, 2, 3]).unwrap();
+    wait_for_status(&lab, "Online: [ n1 n2 n3 ]");
+    let name = shell(&lab, 1, "crmadmin --quiet --dc_lookup");
+    let dc: u32 = name.trim().trim_start_matches('n').parse().unwrap();
+    let other = dc % 3 + 1;
+    let configuration = format!(
+        "<configuration><resources><primitive id='d' class='ocf' provider='heartbeat' \
+         type='Dummy'/></resources><constraints><rsc_location id='first' rsc='d' node='n{dc}' \
+         score='1000'/><rsc_location id='second' rsc='d' node='n{other}' score='500'/>\
+         </constraints></configuration>"
+    );
+    lab.run_in(1, &["cibadmin", "-M", "-c", "-o", "configuration", "-X", &configuration]).unwrap();
+    let runs_on = |node| lab.run_in(node, &["test", "-e", "/run/resource-agents/Dummy-d.state"]);
+    wait_for("d on the DC", TIMEOUT, || runs_on(dc).is_ok());
+    let directory = "/var/lib/pacemaker/pengine";
+    let fault = format!("chown root:root {directory}; chmod 755 {directory}");
+    shell(&lab, dc, &format!("{fault}; kill -KILL $(pidof pacemaker-schedulerd)"));
+    wait_for("d on another node", TIMEOUT, || runs_on(other).is_ok());
+    wait_for("pacemakerd exits", TIMEOUT, || lab.run_in(dc, &["pidof", "pacemakerd"]).is_err());
+    assert!(runs_on(dc).is_err());
+    let history = shell(&lab, other, "stonith_admin --history '*'");
+    assert!(history.contains("0 events found"), "{history}");
 }

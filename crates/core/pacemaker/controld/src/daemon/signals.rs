@@ -31,6 +31,10 @@ impl Controller {
                 self.enter(State::Election, cause);
                 self.election.vote(&self.rt, &self.fsm, &self.nodes);
             }
+            Signal::Yield => {
+                self.election.rank_last(&self.rt);
+                self.fsm.raise_first(Signal::Elect("the scheduler is not running".into()));
+            }
             Signal::ElectionWon if *state == State::Election => {
                 self.enter(State::Integration, cause);
                 self.take_over();

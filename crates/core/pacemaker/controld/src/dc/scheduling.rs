@@ -232,6 +232,13 @@ impl Scheduler<'_> {
             self.cib.send(self.rt, CibRequest::local(Operation::Query), Purpose::CrashInput);
         }
         self.set_step(Scheduling::Waiting);
+        // [CTRL-92] No resource is recovered meanwhile, but another node's scheduler may work.
+        if self.nodes.cache().active_count() > 1 && self.link.take_overdue(self.rt.now().mono) {
+            let text =
+                "Offering the DC role to the other nodes, because the scheduler is not running";
+            self.rt.log(Level::Warning, text);
+            self.fsm.raise(Signal::Yield);
+        }
     }
 
     /// Saves the CIB that the scheduler may have crashed on.

@@ -5,17 +5,16 @@ use std::time::Duration;
 use ha_xml::Document;
 use ha_xml::delta::{self, Baseline};
 use messaging::ipc::{Codec, Flags, IpcError};
+use sansio::Mono;
 use sansio::edge::{Channel, Level};
 
 use super::ipc::{IpcLink, LinkInput, STARTUP_ATTEMPTS};
-use crate::fsm::{Fsm, State};
 use crate::message::CrmMessage;
 use crate::runtime::{LinkId, Runtime, Timer};
 
 const RETRY: Duration = Duration::from_secs(1);
-/// [CTRL-32] The limit during a shutdown, which pacemakerd also begins if the scheduler cannot start.
-/// It applies only while the DC needs a graph, because no resource is recovered then.
-const SHUTDOWN_ATTEMPTS: u32 = 10;
+/// [CTRL-92] How long the scheduler may be absent before the DC offers its role to the other nodes.
+const OVERDUE_AFTER: Duration = Duration::from_secs(5);
 
 #[derive(Debug)]
 pub(crate) enum SchedulerEvent {
@@ -32,6 +31,14 @@ pub(crate) struct SchedulerLink {
     sent: Option<Baseline>,
     /// Whether the scheduler has replied that it keeps that input.
     is_kept: bool,
+    absence: Absence,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Absence {
+    None,
+    Since(Mono),
+    Reported,
 }
 
 impl SchedulerLink {
@@ -40,6 +47,7 @@ impl SchedulerLink {
             ipc: IpcLink::new(LinkId::Scheduler, "pengine", "the scheduler", codec),
             sent: None,
             is_kept: false,
+            absence: Absence::None,
         }
     }
 
@@ -48,13 +56,22 @@ impl SchedulerLink {
     }
 
     pub(crate) fn disconnect(&mut self, rt: &mut Runtime) {
-        self.sent = None;
+        (self.sent, self.absence) = (None, Absence::None);
         rt.disarm(Timer::SchedulerRetry);
         self.ipc.close(rt, "this node is no longer the DC");
     }
 
     pub(crate) fn is_ready(&self) -> bool {
         self.ipc.is_ready()
+    }
+
+    /// Whether the scheduler has been absent for too long. Returns true once for each absence.
+    pub(crate) fn take_overdue(&mut self, now: Mono) -> bool {
+        let is_overdue = matches!(self.absence, Absence::Since(at) if at + OVERDUE_AFTER <= now);
+        if is_overdue {
+            self.absence = Absence::Reported;
+        }
+        is_overdue
     }
 
     /// [SCHEDD-12] Sends a request with its input, or with a delta to the previous input.
@@ -75,12 +92,11 @@ impl SchedulerLink {
     pub(crate) fn handle(
         &mut self,
         rt: &mut Runtime,
-        fsm: &Fsm,
         input: LinkInput<'_>,
     ) -> Option<SchedulerEvent> {
         match input {
             LinkInput::Connected => {
-                self.sent = None;
+                (self.sent, self.absence) = (None, Absence::None);
                 self.ipc.mark_ready();
                 Some(SchedulerEvent::Ready)
             }
@@ -95,22 +111,23 @@ impl SchedulerLink {
                     && reply.root().attr("reference") == self.sent.as_ref().map(|it| &*it.tag);
                 Some(SchedulerEvent::Reply(reply))
             }
-            LinkInput::Closed(reason) => self.on_closed(rt, fsm, reason),
+            LinkInput::Closed(reason) => self.on_closed(rt, reason),
         }
     }
 
-    fn on_closed(&mut self, rt: &mut Runtime, fsm: &Fsm, reason: &str) -> Option<SchedulerEvent> {
-        let attempts = self.ipc.attempts();
-        let is_stalled = fsm.is_shutting_down() && matches!(fsm.state(), State::Scheduling(_));
-        let limit = if is_stalled { SHUTDOWN_ATTEMPTS } else { STARTUP_ATTEMPTS };
+    fn on_closed(&mut self, rt: &mut Runtime, reason: &str) -> Option<SchedulerEvent> {
         if self.ipc.mark_closed(rt) {
             let text =
                 format!("Lost connection to the scheduler (will attempt to reconnect): {reason}");
             rt.log(Level::Critical, text);
-        } else if attempts >= limit {
-            let text = format!("Could not connect to the scheduler {attempts} times: {reason}");
+        } else if self.ipc.attempts() >= STARTUP_ATTEMPTS {
+            let text =
+                format!("Could not connect to the scheduler {STARTUP_ATTEMPTS} times: {reason}");
             rt.fail(Level::Error, text);
             return None;
+        }
+        if self.absence == Absence::None {
+            self.absence = Absence::Since(rt.now().mono);
         }
         rt.arm(Timer::SchedulerRetry, RETRY);
         Some(SchedulerEvent::Disconnected)

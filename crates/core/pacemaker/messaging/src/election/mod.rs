@@ -227,6 +227,13 @@ impl Election {
         self.log(Level::Debug, format!("Started {} round {}", self.label(), self.round));
     }
 
+    /// Has the local node claim no CPU time in the election that begins now, so that every other
+    /// candidate with the same feature set outranks it.
+    pub fn rank_last(&mut self, now: Now) {
+        let expires = now.mono + CPU_TIME_CACHE_TTL;
+        self.cached_cpu_time = Some(CachedCpuTime { value: Duration::ZERO, expires });
+    }
+
     /// Handles a `vote` or `no-vote` from the node `from`. `is_eligible` is false while the local
     /// daemon is starting or shutting down, and the local node then concedes to every sender.
     pub fn count_vote(

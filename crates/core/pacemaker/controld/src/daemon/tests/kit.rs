@@ -35,7 +35,7 @@ struct Idle;
 
 impl messaging::election::CpuTime for Idle {
     fn user_time(&self) -> Duration {
-        Duration::ZERO
+        Duration::from_millis(20)
     }
 }
 

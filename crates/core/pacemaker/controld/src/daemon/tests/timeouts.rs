@@ -235,7 +235,7 @@ fn a_large_input_is_compressed_only_for_a_scheduler_that_may_not_read_parts() {
     assert!(is_compressed(&mut kit));
     let ack = Codec::default().response(1, Flags::NONE, b"<ack/>").unwrap();
     let marked = MultipartCodec::default().split(ack, BUFFER_DEFAULT).unwrap().remove(0);
-    kit.core.scheduler.handle(&mut kit.core.rt, &kit.core.fsm, LinkInput::Frame(&marked));
+    kit.core.scheduler.handle(&mut kit.core.rt, LinkInput::Frame(&marked));
     assert!(!is_compressed(&mut kit));
     kit.disconnect("pengine");
     kit.advance(2);
@@ -318,19 +318,20 @@ fn the_scheduler_has_two_minutes_to_start() {
     assert_exits_after_two_minutes(&mut kit);
 }
 
-/// [CTRL-32]
+/// [CTRL-92]
 #[test]
-fn a_dc_that_is_shutting_down_gives_up_its_scheduler_after_ten_attempts() {
+fn a_dc_that_needs_its_absent_scheduler_starts_an_election_as_the_weakest_candidate() {
     let mut kit = Kit::idle_dc();
-    kit.input(sansio::edge::Input::Stop);
     kit.plan(&plan(50, &start(1, 2, "")));
     kit.absent = "pengine";
     kit.disconnect("pengine");
     kit.advance(15);
-    assert_eq!(kit.exit, None, "the running transition needs no scheduler");
+    assert_eq!(kit.state(), State::Transition, "a running transition needs no scheduler");
+    kit.sent.clear();
     kit.refuse_action();
     kit.advance(2);
-    assert!(kit.exit.is_some_and(|status| status != 0), "{:?}", kit.sent.last());
+    let vote = ["\"vote\"", "election-age-sec=\"0\"", "election-age-nano-sec=\"0\""];
+    assert_eq!((kit.count("peer", &vote), kit.state(), kit.exit), (1, State::Election, None));
 }
 
 #[test]

@@ -4,6 +4,7 @@
 mod bundles;
 mod constraints;
 mod failures;
+mod handovers;
 mod maintenance;
 mod tickets;
 
