@@ -38,7 +38,7 @@ pub(crate) fn run(args: &Args) -> Result<ExitCode, InspectError> {
     let is_live = file.is_none() && args.corosync_confs.is_empty() && args.sbd_config.is_none();
     let cib =
         if is_live { Some(cib::live()?) } else { file.as_deref().map(cib::read).transpose()? };
-    let (nodes, unanswered) = if is_live {
+    let (nodes, mut unanswered) = if is_live {
         let replies = peers::ask::<NodeFacts>(&Question::Facts { salt }, args.timeout)?;
         let nodes = replies.answers.into_iter().map(|(node, (facts, clock))| {
             (
@@ -53,6 +53,8 @@ pub(crate) fn run(args: &Args) -> Result<ExitCode, InspectError> {
     } else {
         (facts_in_files(args, salt)?, BTreeMap::new())
     };
+    let is_remote_node = is_live && crate::system::is_remote_node();
+    unanswered.retain(|node, _| !(is_remote_node && node == peers::OTHER_NODES));
     let mut metadata = BTreeMap::new();
     cib.iter().for_each(|cib| metadata::add(cib, &mut metadata));
     let unpack_options =
@@ -60,6 +62,10 @@ pub(crate) fn run(args: &Args) -> Result<ExitCode, InspectError> {
     let matches = pcmk_daemon::patterns::matches;
     let mut report =
         Evidence { cib, unpack_options, matches, nodes, is_live, unanswered, metadata }.check()?;
+    if is_remote_node {
+        let reason = "this is a remote node, so run the check on a cluster node too";
+        report.not_checked.push(format!("{}: {reason}", peers::OTHER_NODES));
+    }
     acknowledge(&mut report, args)?;
     output::print(args.json, &report, text::lines)?;
     Ok(exit_code(&report))

@@ -15,6 +15,8 @@ use super::questions::{self, Question};
 use super::{InspectError, stack};
 use crate::system::is_remote_node;
 
+/// Stands for the nodes that cannot be asked without a local Corosync.
+pub(super) const OTHER_NODES: &str = "the other nodes";
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(15);
 /// Responses have no descriptor to wait on, so they are polled between events.
 const POLL: Duration = Duration::from_millis(2);
@@ -129,7 +131,7 @@ fn ask_locally(question: Question, timeout: Duration) -> Result<Answer, PeerErro
 fn without_cluster() -> Outcome {
     let local = nix::unistd::gethostname().unwrap_or_default().to_string_lossy().into_owned();
     let reason = if is_remote_node() { PeerError::OnRemoteNode } else { PeerError::NoCorosync };
-    (local, BTreeMap::from([("the other nodes".to_owned(), Err(reason))]))
+    (local, BTreeMap::from([(OTHER_NODES.to_owned(), Err(reason))]))
 }
 
 /// Runs a query against the local Corosync until it has finished.

@@ -18,7 +18,7 @@ pub(crate) fn check(evidence: &Evidence, report: &mut Report) {
             "no-answer",
             node,
             format!("{node} could not be checked: {reason}."),
-            "Run the check on a cluster node when the node can answer.",
+            "Run the check again when the node can answer.",
         );
     }
     compare_files(evidence, report);
