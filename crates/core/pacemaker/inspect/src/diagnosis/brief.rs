@@ -163,12 +163,7 @@ impl Diagnosis {
         let refers_on = summary.next_step.starts_with("To see why");
         match subject {
             _ if !steps.is_empty() => steps.join(" "),
-            _ if !refers_on => summary.causes.iter().fold(summary.next_step.clone(), |step, it| {
-                match it.remedy.as_ref().zip(self.scheduled_remedy(subject, it)) {
-                    Some((usual, scheduled)) => step.replace(usual, &scheduled),
-                    None => step,
-                }
-            }),
+            _ if !refers_on => summary.next_step.clone(),
             Subject::Resource(rsc)
                 if self.condition(subject) != Condition::Changing
                     || self.plan.final_node(rsc).is_none() =>

@@ -113,7 +113,8 @@ impl Diagnosis {
         match subject {
             Subject::Node(node) => self.node_summary(node),
             Subject::Resource(rsc) => {
-                self.plan.summary(&self.plan.resource_report(rsc).expect("the plan keeps reasons"))
+                let report = self.plan.resource_report(rsc).expect("the plan keeps reasons");
+                self.plan.summary_with_remedies(&report, |it| self.scheduled_remedy(subject, it))
             }
         }
     }

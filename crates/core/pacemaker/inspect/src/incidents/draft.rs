@@ -159,7 +159,7 @@ impl Drafts {
             Cause::ConfigChanged { .. } => 5,
             Cause::NodeJoined { .. } => 3,
             // An agent changes its promotion score in an action that another change has caused.
-            Cause::StatusChanged { description } if description.contains("master-") => 1,
+            Cause::StatusChanged { description } if description.contains(": master-") => 1,
             Cause::StatusChanged { .. } => 2,
             Cause::Recheck | Cause::Unknown => 0,
             _ => 6,

@@ -121,6 +121,15 @@ impl FenceReport {
 impl Plan {
     /// Summarizes the report on a resource that has no children.
     pub fn summary(&self, report: &ResourceReport) -> Summary {
+        self.summary_with_remedies(report, |_| None)
+    }
+
+    /// Like [`Plan::summary`], but `better_remedy` may replace the remedy of a cause in the next step.
+    pub fn summary_with_remedies(
+        &self,
+        report: &ResourceReport,
+        better_remedy: impl Fn(&Cause) -> Option<String>,
+    ) -> Summary {
         let rsc = report.rsc;
         let nodes = self.relevant_nodes(report);
         let Verdict { outcome, exclusions, is_assigned, .. } = self.verdict(report, &nodes);
@@ -144,7 +153,7 @@ impl Plan {
         }
         details.extend(self.waiting_lines(rsc));
         let mut remedies: Vec<String> =
-            stated.iter().filter_map(|cause| cause.remedy.clone()).collect();
+            stated.iter().filter_map(|it| better_remedy(it).or(it.remedy.clone())).collect();
         for failure in self.node_order.iter().filter_map(|on| self.last_failure_cause(rsc, *on)) {
             if answer.contains(&failure.text) {
                 continue;
