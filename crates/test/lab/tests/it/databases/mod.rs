@@ -4,6 +4,7 @@ mod acknowledgements;
 pub(crate) mod checks;
 mod course;
 pub(crate) mod database;
+mod deletion;
 pub(crate) mod fixture;
 mod galera;
 mod incidents;
@@ -14,6 +15,7 @@ mod writer;
 
 crate::support::tests! {
     postgresql_keeps_acknowledged_writes: course::run(&postgresql::Postgresql);
+    deleting_postgresql_fences_no_node: deletion::fences_no_node();
     galera_keeps_acknowledged_writes: course::run(&galera::Galera);
     redis_keeps_acknowledged_writes: course::run(&redis::Redis);
 }

@@ -1,0 +1,22 @@
+//! [SCHED-144] `pgsqlms` reads its configuration from the CIB, so it cannot stop a deleted resource.
+
+use super::fixture::{DatabaseLab, NODES, wait_until};
+
+pub(super) fn fences_no_node() {
+    let lab = DatabaseLab::boot("postgresql");
+    lab.start_cluster(&NODES);
+    wait_until(|| lab.run(1, "crm_mon -1 | grep 'Online: . n1 n2 n3 .'"));
+    lab.configure("postgresql");
+    wait_until(|| lab.run(1, "crm_mon -1 | grep 'Promoted: '"));
+    lab.ok(1, "crm_resource --wait; cibadmin --delete --xml-text '<clone id=\"db-clone\"/>'");
+    let failed_stops = "crm_mon -1 --output-as=xml | grep -c '<failure op_key=\"db_stop_0\"'";
+    wait_until(|| lab.run(1, &format!("test $({failed_stops}) = 3")));
+    lab.ok(1, "crm_resource --wait");
+    let answer = lab.ok(1, "systole why db");
+    assert!(answer.contains("crm_resource --cleanup -r db"), "{answer}");
+
+    lab.ok(1, "crm_resource --cleanup -r db; crm_resource --wait");
+    wait_until(|| lab.run(1, "! crm_mon -1r | grep pgsqlms"));
+    let history = lab.ok(1, "stonith_admin --history '*'");
+    assert!(history.contains("0 events found"), "{history}");
+}
