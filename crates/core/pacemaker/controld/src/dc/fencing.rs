@@ -463,7 +463,14 @@ impl Fencing<'_> {
         let may_be_back = node.is_some_and(|node| self.may_be_back(node));
         let state = node.and_then(|node| {
             self.nodes.roster_mut().mark_down(node);
-            node_state(self.nodes, self.fsm, node, Fields::JOIN | Fields::EXPECTED)
+            let mut fields = Fields::JOIN | Fields::EXPECTED;
+            // [CTRL-93] Corosync may not have noticed the fencing yet. The time since the former
+            // boot must not count for `node-pending-timeout` again.
+            if self.is_pending_member(node) {
+                self.nodes.roster_mut().mark_controller_lost(node);
+                fields = fields | Fields::MEMBER;
+            }
+            node_state(self.nodes, self.fsm, node, fields)
         });
         let state =
             state.unwrap_or_else(|| unseen_state(self.fsm, node_id, &name, Some(Expected::Down)));
@@ -471,6 +478,11 @@ impl Fencing<'_> {
         if may_be_back {
             self.fsm.raise(Signal::FencedNodeActive(name));
         }
+    }
+
+    fn is_pending_member(&self, node: u32) -> bool {
+        let state = self.nodes.peer(node).and_then(|peer| peer.state);
+        state == Some(MembershipState::Member) && !self.nodes.is_active(node)
     }
 
     /// Marks a remote node as down in the CIB. `node_fenced` keeps the scheduler from fencing the

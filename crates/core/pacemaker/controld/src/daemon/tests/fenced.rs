@@ -459,3 +459,17 @@ fn the_removal_of_a_node_whose_fencing_has_failed_starts_a_transition() {
     kit.event("cib_shm", diff);
     assert!(matches!(kit.state(), State::Scheduling(_)));
 }
+
+/// [CTRL-93]
+#[test]
+fn the_fencing_of_a_pending_member_ends_its_timeout() {
+    let mut kit = Kit::idle_dc();
+    kit.exit_controller(3);
+    kit.advance(5);
+    kit.core.nodes.roster_mut().mark_member(3);
+    kit.plan(&plan(50, &fence("")));
+    let result = fenced(last_call(&kit), 0);
+    kit.sent.clear();
+    kit.event("stonith-ng", &result);
+    assert!(kit.count("cib_shm", &["uname=\"n3\" in_ccm=\"1\"", "expected=\"down\""]) > 0);
+}
