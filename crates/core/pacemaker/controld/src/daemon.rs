@@ -194,7 +194,11 @@ impl Controller {
             LinkId::Fencer => self.fencer.handle(rt, fsm, input).map(|event| self.on_fencer(event)),
             LinkId::Attrd => self.attrd.handle(rt, input).map(|event| self.on_attrd(event)),
             LinkId::Scheduler => {
-                self.scheduler.handle(rt, input).map(|event| self.scheduler().on_event(event))
+                let event = self.scheduler.handle(rt, input);
+                if self.scheduler.is_ready() {
+                    self.election.set_ranks_last(false);
+                }
+                event.map(|event| self.scheduler().on_event(event))
             }
             LinkId::Executor => {
                 self.executors.handle(rt, fsm, input).map(|event| self.on_executor(event))

@@ -36,8 +36,8 @@ impl DcElection {
         }
     }
 
-    pub(crate) fn rank_last(&mut self, rt: &Runtime) {
-        self.0.iter_mut().for_each(|election| election.rank_last(rt.now()));
+    pub(crate) fn set_ranks_last(&mut self, ranks_last: bool) {
+        self.0.iter_mut().for_each(|election| election.set_ranks_last(ranks_last));
     }
 
     /// Handles a `vote` or `no-vote` message.

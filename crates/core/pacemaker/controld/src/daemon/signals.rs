@@ -32,7 +32,7 @@ impl Controller {
                 self.election.vote(&self.rt, &self.fsm, &self.nodes);
             }
             Signal::Yield => {
-                self.election.rank_last(&self.rt);
+                self.election.set_ranks_last(true);
                 self.fsm.raise_first(Signal::Elect("the scheduler is not running".into()));
             }
             Signal::ElectionWon if *state == State::Election => {

@@ -143,6 +143,7 @@ pub struct Election {
     held: HeldConcessions,
     last_loss: Option<Mono>,
     cached_cpu_time: Option<CachedCpuTime>,
+    ranks_last: bool,
     storm: StormWindow,
     /// Makes the `reference` of each message unique.
     messages_sent: u32,
@@ -182,6 +183,7 @@ impl Election {
             held: HeldConcessions::default(),
             last_loss: None,
             cached_cpu_time: None,
+            ranks_last: false,
             storm: StormWindow::default(),
             messages_sent: 0,
             out: VecDeque::new(),
@@ -227,11 +229,10 @@ impl Election {
         self.log(Level::Debug, format!("Started {} round {}", self.label(), self.round));
     }
 
-    /// Has the local node claim no CPU time in the election that begins now, so that every other
-    /// candidate with the same feature set outranks it.
-    pub fn rank_last(&mut self, now: Now) {
-        let expires = now.mono + CPU_TIME_CACHE_TTL;
-        self.cached_cpu_time = Some(CachedCpuTime { value: Duration::ZERO, expires });
+    /// Sets whether the local node claims no CPU time, so that every other candidate with the same
+    /// feature set outranks it. An election that is going on keeps a lower rank [ELECT-5].
+    pub fn set_ranks_last(&mut self, ranks_last: bool) {
+        self.ranks_last = ranks_last;
     }
 
     /// Handles a `vote` or `no-vote` from the node `from`. `is_eligible` is false while the local
@@ -488,6 +489,7 @@ impl Election {
         let value = cached.map_or_else(|| self.config.cpu_time.user_time(), |cached| cached.value);
         // Votes carry whole microseconds, and both nodes must compare the same values.
         let value = Duration::new(value.as_secs(), value.subsec_micros() * 1000);
+        let value = if self.ranks_last { Duration::ZERO } else { value };
         let expires = now.mono + CPU_TIME_CACHE_TTL;
         self.cached_cpu_time = Some(CachedCpuTime { value, expires });
         value

@@ -20,3 +20,15 @@ fn another_dc_recovers_a_service_and_fences_only_a_lost_node() {
         assert!(!story.contains("fencing of n1") && !story.contains("fencing of n2"), "{story}");
     }
 }
+
+#[test]
+fn the_role_reaches_the_only_node_with_a_scheduler() {
+    let mut case = case(&[Action::Kill(N1, SCHEDULER)]);
+    let next = [Action::Kill(Target::Node(Node(2)), SCHEDULER), crash()];
+    case.steps.extend(next.map(|action| Step(Trigger::AfterMs(0), action)));
+    let mut driver = Driver::new(&case, &case.config, TraceRetention::Hash);
+    driver.world.processes.respawn_ns = (u64::MAX / 4, u64::MAX / 2);
+    assert_eq!(driver.run(&case).err().map(|it| it.text), None, "{:#?}", driver.story);
+    assert!(!driver.truth.serving("a", Role::Started).is_empty(), "{:#?}", driver.story);
+    assert!(!driver.story.iter().any(|it| it.contains("fencing of")), "{:#?}", driver.story);
+}
