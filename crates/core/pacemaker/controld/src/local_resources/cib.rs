@@ -112,6 +112,8 @@ impl LocalResources {
                 .get(&op.rsc)
                 .is_some_and(|it| it.role == claims::Role::Promoted),
             is_connection: agent.is_connection(),
+            is_only_claimed: !self.node.is_remote
+                && !self.history.get(&op.rsc).is_some_and(|it| it.is_verified),
         }
     }
 
@@ -137,6 +139,7 @@ impl LocalResources {
             has_early_systole_dc: self.controller_state.has_early_systole_dc,
             is_promoted: false,
             is_connection: false,
+            is_only_claimed: false,
         };
         let writer = agent
             .map_or(without_metadata, |agent| self.entry_writer(agent, op, DIRECT_REPLY_ORIGIN));

@@ -33,6 +33,8 @@ pub(crate) struct EntryWriter<'a> {
     pub(crate) is_promoted: bool,
     /// The resource is the connection to a remote or guest node.
     pub(crate) is_connection: bool,
+    /// This controller has neither probed nor started the resource on its own node.
+    pub(crate) is_only_claimed: bool,
 }
 
 impl EntryWriter<'_> {
@@ -151,10 +153,19 @@ impl EntryWriter<'_> {
         }
         // [SCHED-131] The setting is lost if its operation or resource is deleted.
         let policy = ["ignore", "block"].into_iter().find(|it| op.has_on_fail(it));
+        let policy = policy.or(self.is_refused_stop(op).then_some("block"));
         if let Some(policy) = policy.filter(|_| op.status.is_some() && op.has_failed()) {
             xml.set_on(entry, ON_FAIL, &format!("{}:{policy}", op.call_id));
         }
         entry
+    }
+
+    /// [CLAIM-21] Whether the agent has refused a stop that only a claim has caused. Upstream would
+    /// have forgotten the resource if it is deleted, so this must not cost the node.
+    fn is_refused_stop(self, op: &Op) -> bool {
+        self.is_only_claimed
+            && (&op.action, op.exit) == (&Task::Stop, ocf::NOT_INSTALLED)
+            && op.meta("on_fail").is_none()
     }
 
     /// The escaping with which the DC calculates digests. With another one, it would restart a
@@ -328,6 +339,7 @@ mod tests {
             has_early_systole_dc: false,
             is_promoted: false,
             is_connection: true,
+            is_only_claimed: false,
         };
         for (meta, expected) in
             [("CRM_meta_timeout", "addr server"), ("CRM_meta_container", "server")]
@@ -358,6 +370,7 @@ mod tests {
                 has_early_systole_dc: options.has_early_systole_dc,
                 is_promoted: false,
                 is_connection: false,
+                is_only_claimed: false,
             };
             let mut op = Op::default();
             op.parameters.insert("crm_feature_set".into(), "3.16.1".into());

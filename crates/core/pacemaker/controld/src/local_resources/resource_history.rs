@@ -26,6 +26,8 @@ pub(crate) struct ResourceHistory {
     pub(crate) started_with: Option<Parameters>,
     /// Whether the last non-recurring action other than a reload has left the instance promoted.
     pub(crate) is_promoted: bool,
+    /// Whether a result other than that of a stop or demotion has shown the resource's state.
+    pub(crate) is_verified: bool,
 }
 
 impl ResourceHistory {
@@ -110,6 +112,7 @@ impl ResourceHistory {
 
     pub(crate) fn update(&mut self, op: &Op) {
         self.last_call = op.call_id;
+        self.is_verified |= !matches!(op.action, Task::Stop | Task::Demote);
         if op.is_cancelled() && op.interval_ms > 0 {
             return self.drop_recurring(op);
         }

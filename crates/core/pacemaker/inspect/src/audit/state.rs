@@ -110,7 +110,7 @@ fn check_resources(plan: &Plan, pinned: &PinnedMounts<'_>, report: &mut Report) 
         let resource = &plan[rsc];
         let hosts = resource.running_on.iter().filter(|node| plan[**node].online);
         let hosts = Vec::from_iter(hosts.map(|node| &*plan[*node].name));
-        if hosts.len() > 1 && resource.is(RscFlags::BLOCKED) {
+        if hosts.len() > 1 && resource.is(RscFlags::BLOCKED) && !plan.is_removed(rsc) {
             let (id, nodes) = (&resource.def.id, list(&hosts));
             let step =
                 format!("Stop it on all but one node, and run `crm_resource --refresh -r {id}`.");

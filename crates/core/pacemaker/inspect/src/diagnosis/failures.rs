@@ -130,8 +130,13 @@ pub struct StartCounter {
 impl StartCounter {
     /// A counter for the starts of `subjects` since a time in seconds since the epoch.
     pub fn new(diagnosis: &Diagnosis, subjects: &[Subject], since_s: i64) -> Self {
-        let names = subjects.iter().map(|subject| diagnosis.name(*subject));
-        let resources = names.map(|id| (clone_strip(id).to_owned(), clone_strip(id) != id));
+        let resources = subjects.iter().map(|subject| {
+            let id = diagnosis.name(*subject);
+            // The instances of a deleted clone have no numbers.
+            let is_deleted =
+                matches!(subject, Subject::Resource(rsc) if diagnosis.plan().is_removed(*rsc));
+            (clone_strip(id).to_owned(), clone_strip(id) != id || is_deleted)
+        });
         Self { since_s, resources: resources.collect(), starts: BTreeMap::new() }
     }
 

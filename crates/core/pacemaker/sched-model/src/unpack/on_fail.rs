@@ -10,7 +10,6 @@ use crate::definition::OpConfig;
 use crate::flags::RscFlags;
 use crate::history::{EntryId, RscHistory};
 use crate::ids::RscIdx;
-use crate::resource::Resource;
 use crate::role::{OnFail, Role};
 
 impl Cluster {
@@ -39,23 +38,7 @@ impl Cluster {
         if is_futile {
             return (self.parse_on_fail(rsc, &op.task, interval_ms, None), role);
         }
-        if on_fail == OnFail::Fence && configured.is_none() && self.is_refused_cleanup(op) {
-            return (OnFail::Block, role);
-        }
         (on_fail, role)
-    }
-
-    /// [SCHED-144] Whether the agent of a deleted resource has refused its stop as "not installed",
-    /// and no configured resource can be the same service under another ID.
-    fn is_refused_cleanup(&self, op: &RecordedOp) -> bool {
-        let deleted = &self[op.rsc];
-        let may_replace =
-            |it: &Resource| !it.is(RscFlags::REMOVED) && it.def.agent() == deleted.def.agent();
-        self.verdict.is_planned_or_observed()
-            && deleted.is(RscFlags::REMOVED)
-            && (&op.task, op.status, op.rc)
-                == (&Task::Stop, ExecStatus::ErrorHard, ocf::NOT_INSTALLED)
-            && !self.resources.iter().any(may_replace)
     }
 
     /// The response to the failure of an operation that is no longer configured, if it forbids the

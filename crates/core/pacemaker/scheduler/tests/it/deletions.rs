@@ -1,7 +1,6 @@
 //! Removed resources, and the deletions of histories with `remove-after-stop`.
 
 use crate::cluster::{LOST, TestCluster, entry, primitive};
-use crate::guests::with_fencing;
 use crate::orders::is_sequence;
 use crate::planned::{PLANNED, collective, without_probes};
 
@@ -102,21 +101,5 @@ fn a_clone_that_has_become_unique_is_promoted_after_the_stop_of_its_former_promo
         assert_eq!(small.actions().contains(&"db:0_promote_0 two".to_owned()), is_promoted);
         let explanation = crate::summaries::text(&small, "db:0").concat();
         assert_eq!(explanation.contains("the stop of db, which is not possible"), !is_promoted);
-    }
-}
-
-/// [SCHED-144]
-#[test]
-fn a_refused_stop_of_a_deleted_resource_fences_only_if_it_may_have_been_renamed() {
-    for (code, is_renamed, status, fences) in [
-        (5, false, PLANNED, false),
-        (5, true, PLANNED, true),
-        (1, false, PLANNED, true),
-        (5, false, "", true),
-    ] {
-        let small = with_fencing(without_probes(2)).ran(0, "db", "stop", code).status(status);
-        let small = if is_renamed { small.primitive("database", &[], "") } else { small };
-        let has_fencing = small.actions().iter().any(|it| it.starts_with("stonith-one"));
-        assert_eq!(has_fencing, fences, "{code} {is_renamed} {status}");
     }
 }

@@ -15,7 +15,7 @@ mod writer;
 
 crate::support::tests! {
     postgresql_keeps_acknowledged_writes: course::run(&postgresql::Postgresql);
-    deleting_postgresql_fences_no_node: deletion::fences_no_node();
+    deleting_postgresql_during_a_restart_fences_no_node: deletion::fences_no_node();
     galera_keeps_acknowledged_writes: course::run(&galera::Galera);
     redis_keeps_acknowledged_writes: course::run(&redis::Redis);
 }

@@ -398,3 +398,22 @@ fn a_repeated_start_runs_only_if_the_first_one_has_succeeded() {
         assert_eq!(bench.resources.pending_actions(), agents);
     }
 }
+
+/// [CLAIM-21]
+#[test]
+fn a_refused_stop_blocks_only_a_resource_that_nothing_but_its_claim_shows() {
+    for (restarts, code, policy) in [(true, 5, Some("block")), (true, 1, None), (false, 5, None)] {
+        let mut bench = Bench::new().running();
+        if restarts {
+            bench.restart_controller();
+        }
+        for task in ["demote", "stop"] {
+            bench.execute(task, "");
+            bench.exit_agent(code);
+        }
+        let history = bench.resources.history(bench.now);
+        let mut entries = cib_status::Entry::all_in(history.0.root());
+        let failure = entries.find(|it| it.id() == "web_last_failure_0").unwrap();
+        assert_eq!((failure.key(), failure.on_fail()), ("web_stop_0", policy), "{code}");
+    }
+}
