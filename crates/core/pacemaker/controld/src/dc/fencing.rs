@@ -463,14 +463,9 @@ impl Fencing<'_> {
         let may_be_back = node.is_some_and(|node| self.may_be_back(node));
         let state = node.and_then(|node| {
             self.nodes.roster_mut().mark_down(node);
-            let mut fields = Fields::JOIN | Fields::EXPECTED;
-            // [CTRL-93] Corosync may not have noticed the fencing yet. The time since the former
-            // boot must not count for `node-pending-timeout` again.
-            if self.is_pending_member(node) {
-                self.nodes.roster_mut().mark_controller_lost(node);
-                fields = fields | Fields::MEMBER;
-            }
-            node_state(self.nodes, self.fsm, node, fields)
+            let is_pending = self.restart_pending_timeout(node);
+            let member = if is_pending { Fields::MEMBER } else { Fields::NONE };
+            node_state(self.nodes, self.fsm, node, Fields::JOIN | Fields::EXPECTED | member)
         });
         let state =
             state.unwrap_or_else(|| unseen_state(self.fsm, node_id, &name, Some(Expected::Down)));
@@ -480,9 +475,11 @@ impl Fencing<'_> {
         }
     }
 
-    fn is_pending_member(&self, node: u32) -> bool {
-        let state = self.nodes.peer(node).and_then(|peer| peer.state);
-        state == Some(MembershipState::Member) && !self.nodes.is_active(node)
+    /// [CTRL-93] Dates the membership of a fenced node from now, if it is a member without a
+    /// controller, and returns whether it is. Corosync may never notice a fast reboot.
+    fn restart_pending_timeout(&mut self, node: u32) -> bool {
+        let now = self.rt.now();
+        !self.nodes.is_active(node) && self.nodes.with_cache(|it| it.renew_membership(now, node))
     }
 
     /// Marks a remote node as down in the CIB. `node_fenced` keeps the scheduler from fencing the

@@ -462,14 +462,15 @@ fn the_removal_of_a_node_whose_fencing_has_failed_starts_a_transition() {
 
 /// [CTRL-93]
 #[test]
-fn the_fencing_of_a_pending_member_ends_its_timeout() {
-    let mut kit = Kit::idle_dc();
-    kit.exit_controller(3);
-    kit.advance(5);
-    kit.core.nodes.roster_mut().mark_member(3);
-    kit.plan(&plan(50, &fence("")));
-    let result = fenced(last_call(&kit), 0);
-    kit.sent.clear();
-    kit.event("stonith-ng", &result);
-    assert!(kit.count("cib_shm", &["uname=\"n3\" in_ccm=\"1\"", "expected=\"down\""]) > 0);
+fn the_fencing_of_a_pending_member_restarts_its_timeout_on_every_node() {
+    for (mut kit, is_dc) in [(Kit::idle_dc(), true), (Kit::member(), false)] {
+        kit.exit_controller(3);
+        kit.advance(5);
+        kit.core.nodes.roster_mut().mark_member(3);
+        let now = kit.core.rt.now().wall;
+        kit.event("stonith-ng", &notice("n3", 0));
+        assert_eq!(kit.core.nodes.peer(3).unwrap().when_member, Some(now));
+        let in_ccm = format!("uname=\"n3\" in_ccm=\"{}\"", now.0 / 1_000_000_000);
+        assert_eq!(kit.count("cib_shm", &[&in_ccm, "expected=\"down\""]) > 0, is_dc);
+    }
 }

@@ -163,6 +163,7 @@ impl Fencing<'_> {
             self.state.unrecorded.push(target.clone());
         }
         self.nodes.roster_mut().mark_down(node);
+        self.restart_pending_timeout(node);
     }
 
     /// Handles the fencing of a remote node. Only the DC records it in the CIB. If there is no DC,

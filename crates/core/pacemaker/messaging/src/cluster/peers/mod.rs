@@ -311,6 +311,12 @@ impl PeerCache {
         self.entries.contains_key(&key).then_some(key)
     }
 
+    /// Dates a member's membership from `now`. Returns false if the node is not a member.
+    pub fn renew_membership(&mut self, now: Now, node: u32) -> bool {
+        let peer = self.entries.values_mut().find(|peer| peer.number() == node);
+        peer.and_then(|peer| peer.when_member.as_mut()).map(|since| *since = now.wall).is_some()
+    }
+
     fn report_state_change(&mut self, key: PeerKey, peer: Peer, last: Option<MembershipState>) {
         let state = peer.state.map_or("unknown", MembershipState::name);
         let previous = last.map_or("unknown", MembershipState::name);
