@@ -110,8 +110,10 @@ fn stays_empty(cluster: &Cluster, inner: RscIdx) -> bool {
         |rsc: RscIdx| cluster[rsc].is(RscFlags::MANAGED) && cluster[rsc].assigned.is_none();
     let cannot_run = |rsc: &RscIdx| {
         let connection = cluster[*rsc].assigned_node().and_then(|it| cluster[it].connection);
+        let container = connection.and_then(|it| cluster[it].container);
         is_unassigned(*rsc)
-            || cluster[*rsc].is(RscFlags::MANAGED) && connection.is_some_and(is_unassigned)
+            || cluster[*rsc].is(RscFlags::MANAGED)
+                && connection.into_iter().chain(container).any(is_unassigned)
     };
     cluster.verdict.is_planned && cluster[inner].children.iter().all(cannot_run)
 }

@@ -29,6 +29,7 @@ fn the_guarantees_hold_with_bundles() {
             20077,
             "[SCHED-143] a replaced CIB shows primitives in the stopped containers of two bundles",
         ),
+        (22864, "[SCHED-117] the only replica whose primitive can start loses its container"),
         (20147, "[REM-15] the cluster shuts down while a replica's connection moves"),
     ] {
         let case = draw::bundles_case(seed, draw::node_count(seed));
