@@ -212,7 +212,7 @@ fn entry_identity(op: &Op) -> (&Task, Vec<String>, Option<&str>) {
         }
         Task::MigrateTo | Task::MigrateFrom => (task, vec![key], None),
         _ if op.has_failed() => {
-            let mut ids = vec![last_failure_id(&op.rsc)];
+            let mut ids = Vec::from_iter(op.replaces_failure().then(|| last_failure_id(&op.rsc)));
             ids.extend((op.interval_ms == 0).then(last));
             (task, ids, op.reason.as_deref())
         }

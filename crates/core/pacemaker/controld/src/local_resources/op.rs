@@ -102,9 +102,16 @@ pub(crate) struct Op {
     pub(crate) is_deleted: bool,
     /// The action is a successful reload of a promoted instance.
     pub(crate) keeps_promotion: bool,
+    /// [LRM-22] The action has failed, but does not become the resource's last failure.
+    pub(crate) keeps_failure: bool,
 }
 
 impl Op {
+    /// Whether the result is recorded as the resource's last failure.
+    pub(crate) fn replaces_failure(&self) -> bool {
+        self.has_failed() && !self.keeps_failure
+    }
+
     /// Reads an `<rsc_op>` of a transition graph. `task` is the name that the agent receives.
     /// `started_with` replaces the resource's configured parameters, but not the operation's own.
     pub(crate) fn read(
@@ -174,6 +181,7 @@ impl Op {
             queue_ms: result.queue_ms,
             is_deleted: result.is_deleted,
             keeps_promotion: false,
+            keeps_failure: false,
         })
     }
 

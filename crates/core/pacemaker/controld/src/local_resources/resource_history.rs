@@ -49,13 +49,30 @@ impl ResourceHistory {
             && !mutant::active("LRM-15/remove")
     }
 
+    /// [LRM-22] Whether the result is an ignored failure of a demotion or stop that is recovering
+    /// from the last failure.
+    pub(crate) fn keeps_failure(&self, result: &Op) -> bool {
+        matches!(result.action, Task::Demote | Task::Stop)
+            && result.has_failed()
+            && result.has_on_fail("ignore")
+            // The scheduler does not ignore a missing agent.
+            && result.status != Some(ExecStatus::NotInstalled)
+            && self.recovery < Some(Recovery::Complete)
+            && self.real_failure().is_some_and(|it| severity(it) > 0)
+    }
+
+    /// The last failure, unless it is only a probe that has found the service.
+    fn real_failure(&self) -> Option<&Op> {
+        self.failed.as_ref().filter(|it| !(it.is_probe() && found_active(it)))
+    }
+
     /// [LRM-19] The value to record as `recovered` with a new result, or with the cached ones. A
     /// new failure empties it.
     pub(crate) fn recovery_mark(&self, result: Option<&Op>) -> Option<String> {
-        if result.is_some_and(Op::has_failed) {
+        if result.is_some_and(Op::replaces_failure) {
             return self.recovery.map(|_| String::new());
         }
-        let failure = self.failed.as_ref().filter(|it| !(it.is_probe() && found_active(it)))?;
+        let failure = self.real_failure()?;
         if mutant::active("LRM-19/remove")
             || mutant::active("LRM-19/weaken") && failure.interval_ms > 0
         {
@@ -65,9 +82,10 @@ impl ResourceHistory {
         Some(recovery.mark(failure.call_id, failure.recorded_change_s()))
     }
 
-    /// What a result that has not failed does about the last failure.
+    /// What a result that counts as a success does about the last failure.
     fn recovery_by(&self, result: &Op) -> Option<Recovery> {
-        let failed = self.failed.as_ref().filter(|_| result.status == Some(ExecStatus::Done))?;
+        let has_ended = result.status == Some(ExecStatus::Done) || result.keeps_failure;
+        let failed = self.failed.as_ref().filter(|_| has_ended)?;
         let is_complete = match &result.action {
             Task::Start => return Some(Recovery::Restarted),
             Task::Demote => return Some(Recovery::Demoted),
@@ -116,7 +134,7 @@ impl ResourceHistory {
         if op.is_cancelled() && op.interval_ms > 0 {
             return self.drop_recurring(op);
         }
-        if op.has_failed() {
+        if op.replaces_failure() {
             self.set_failure(op.clone());
         } else {
             self.recovery = self.recovery.max(self.recovery_by(op));

@@ -67,7 +67,10 @@ impl LocalResources {
         agent: Option<Agent>,
         active: Option<ActiveOp>,
     ) {
-        op.keeps_promotion = self.history.get(&op.rsc).is_some_and(|it| it.keeps_promotion(&op));
+        if let Some(history) = self.history.get(&op.rsc) {
+            op.keeps_promotion = history.keeps_promotion(&op);
+            op.keeps_failure = history.keeps_failure(&op);
+        }
         let op = &op;
         let at = (op.rsc.clone(), op.call_id);
         let active = active.or_else(|| self.active.get(&at).cloned());

@@ -26,11 +26,7 @@ impl Cluster {
         // [LRM-19] These responses prevent a restart, so they were configured after it.
         let is_late = matches!(on_fail, OnFail::Stop | OnFail::Standby | OnFail::Fence)
             && self.histories[op.entry].is_restarted();
-        // [SCHED-144] An instance that is known to be dead must not count as unpromoted.
-        let hides_death = on_fail == OnFail::Ignore
-            && (&op.task, op.rc) == (&Task::Demote, ocf::NOT_RUNNING)
-            && self.verdict.is_planned_or_observed();
-        let on_fail = if is_late || hides_death { OnFail::Restart } else { on_fail };
+        let on_fail = if is_late { OnFail::Restart } else { on_fail };
         let role = self.role_after_failure(rsc, &op.task, on_fail, &meta);
         // [REM-12] These responses repeat the stop, which cannot succeed without a connection. The
         // connection's recovery in turn waits for the stop.

@@ -87,7 +87,7 @@ fn incidents_on_remote_nodes_get_true_reports() {
 
 /// [SCHED-19] A deleted clone loses quorum with its promoted node. [SCHED-39] A move deletes the
 /// promotion scores on which it depends. [REM-38] A remote node in standby is lost with its host.
-/// [SCHED-144] The demotion of a dead instance has `on-fail=ignore`.
+/// [LRM-22] The demotion of a dead instance has `on-fail=ignore`.
 #[test]
 fn rare_clusters_come_to_rest_in_time() {
     for seed in [386_112, 387_239, 375_020, 402_066] {
