@@ -230,7 +230,7 @@ impl Election {
     }
 
     /// Sets whether the local node claims no CPU time, so that every other candidate with the same
-    /// feature set outranks it. An election that is going on keeps a lower rank [ELECT-5].
+    /// feature set outranks it. The node's rank does not rise during an election [ELECT-5].
     pub fn set_ranks_last(&mut self, ranks_last: bool) {
         self.ranks_last = ranks_last;
     }

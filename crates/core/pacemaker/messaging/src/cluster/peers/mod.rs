@@ -314,7 +314,9 @@ impl PeerCache {
     /// Dates a member's membership from `now`. Returns false if the node is not a member.
     pub fn renew_membership(&mut self, now: Now, node: u32) -> bool {
         let peer = self.entries.values_mut().find(|peer| peer.number() == node);
-        peer.and_then(|peer| peer.when_member.as_mut()).map(|since| *since = now.wall).is_some()
+        let Some(since) = peer.and_then(|peer| peer.when_member.as_mut()) else { return false };
+        *since = now.wall;
+        true
     }
 
     fn report_state_change(&mut self, key: PeerKey, peer: Peer, last: Option<MembershipState>) {
