@@ -159,3 +159,11 @@ pub(crate) fn use_same_corosync_conf(spec: &mut Spec) {
     let lines = [("system.sched_rr", "no"), ("system.priority", "max")];
     spec.corosync.extend(lines.map(|(name, value)| (name.to_owned(), value.to_owned())));
 }
+
+/// Asserts that the lab's power switch has turned no node off.
+#[track_caller]
+pub(crate) fn assert_no_power_off(lab: &Lab) {
+    let mut all = lab.observations().unwrap();
+    all.retain(|it| matches!(it.event, sansio::observe::Event::Power { on: false, .. }));
+    assert!(all.is_empty(), "{all:#?}");
+}

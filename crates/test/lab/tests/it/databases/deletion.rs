@@ -1,6 +1,7 @@
 //! [CLAIM-21] `pgsqlms` reads its configuration from the CIB, so it cannot stop a deleted resource.
 
 use super::fixture::{DatabaseLab, NODES, wait_until};
+use crate::support::assert_no_power_off;
 
 pub(super) fn fences_no_node() {
     let lab = DatabaseLab::boot("postgresql");
@@ -29,6 +30,5 @@ pub(super) fn fences_no_node() {
 
     lab.ok(1, "crm_resource --cleanup -r db; crm_resource --wait");
     wait_until(|| lab.run(1, "! crm_mon -1r | grep pgsqlms"));
-    let history = lab.ok(1, "stonith_admin --history '*'");
-    assert!(history.contains("0 events found"), "{history}");
+    assert_no_power_off(lab.inner());
 }
