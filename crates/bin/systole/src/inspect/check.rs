@@ -38,7 +38,7 @@ pub(crate) fn run(args: &Args) -> Result<ExitCode, InspectError> {
     let is_live = file.is_none() && args.corosync_confs.is_empty() && args.sbd_config.is_none();
     let cib =
         if is_live { Some(cib::live()?) } else { file.as_deref().map(cib::read).transpose()? };
-    let (nodes, mut unanswered) = if is_live {
+    let (nodes, unanswered, is_remote_node) = if is_live {
         let replies = peers::ask::<NodeFacts>(&Question::Facts { salt }, args.timeout)?;
         let nodes = replies.answers.into_iter().map(|(node, (facts, clock))| {
             (
@@ -49,12 +49,10 @@ pub(crate) fn run(args: &Args) -> Result<ExitCode, InspectError> {
                 },
             )
         });
-        (nodes.collect(), replies.unanswered)
+        (nodes.collect(), replies.silent, replies.is_only_local)
     } else {
-        (facts_in_files(args, salt)?, BTreeMap::new())
+        (facts_in_files(args, salt)?, BTreeMap::new(), false)
     };
-    let is_remote_node = is_live && crate::system::is_remote_node();
-    unanswered.retain(|node, _| !(is_remote_node && node == peers::OTHER_NODES));
     let mut metadata = BTreeMap::new();
     cib.iter().for_each(|cib| metadata::add(cib, &mut metadata));
     let unpack_options =

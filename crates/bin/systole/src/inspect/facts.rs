@@ -1,5 +1,6 @@
 //! Collects the facts that `systole check` needs from a node or from files.
 
+mod files;
 mod running;
 
 use std::collections::BTreeMap;
@@ -77,6 +78,8 @@ pub(super) fn of_this_node(salt: u64) -> NodeFacts {
         facts.agents =
             agents.map(|agent| (inspect::audit::agent_name(agent), agent_version(agent))).collect();
         facts.fence_devices = fence_devices(&cib).unwrap_or_default();
+        facts.secrets = Some(files::secrets(&cib, salt));
+        facts.unusable_alert_agents = Some(files::unusable_alert_agents(&cib));
     });
     let sbd =
         pcmk_daemon::sbd::is_running().then(|| sbd(settings::environment_path("sbd").as_deref()));

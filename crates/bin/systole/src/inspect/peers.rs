@@ -45,7 +45,18 @@ enum PeerError {
 /// The results by node name.
 pub(super) struct Replies<T> {
     pub(super) answers: BTreeMap<String, (T, ClockOffset)>,
-    pub(super) unanswered: BTreeMap<String, String>,
+    /// The nodes that should have answered, with the reasons.
+    pub(super) silent: BTreeMap<String, String>,
+    /// This is a remote node, which cannot ask the others.
+    pub(super) is_only_local: bool,
+}
+
+impl<T> Replies<T> {
+    /// The reason for each missing answer.
+    pub(super) fn unanswered(&self) -> BTreeMap<String, String> {
+        let not_asked = (OTHER_NODES.to_owned(), PeerError::OnRemoteNode.to_string());
+        self.silent.clone().into_iter().chain(self.is_only_local.then_some(not_asked)).collect()
+    }
 }
 
 pub(super) fn random() -> u64 {
@@ -69,16 +80,18 @@ pub(super) fn ask<T: DeserializeOwned>(
         .flatten()
         .unwrap_or_else(without_cluster);
     results.entry(local).or_insert_with(|| ask_locally(question.clone(), timeout));
-    let mut replies = Replies { answers: BTreeMap::new(), unanswered: BTreeMap::new() };
+    let mut replies =
+        Replies { answers: BTreeMap::new(), silent: BTreeMap::new(), is_only_local: false };
     for (node, result) in results {
         let decode = |answer: Answer| {
             Ok((questions::decode(&answer.bytes).map_err(PeerError::InvalidAnswer)?, answer.clock))
         };
         match result.and_then(decode) {
             Ok(answer) => _ = replies.answers.insert(node, answer),
+            Err(PeerError::OnRemoteNode) => replies.is_only_local = true,
             Err(reason) => {
                 _ = replies
-                    .unanswered
+                    .silent
                     .insert(node, reason.to_string().trim_start_matches("systole: ").to_owned());
             }
         }

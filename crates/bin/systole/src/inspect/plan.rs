@@ -69,7 +69,7 @@ fn live(args: &Args) -> Result<Present, InspectError> {
     if !forecast::has_dc(&cib) {
         return Err(InspectError::NoDc);
     }
-    let assumptions = replies.unanswered.iter().map(|(node, reason)| {
+    let assumptions = replies.unanswered().into_iter().map(|(node, reason)| {
         format!("The CIB is right about {node}, which did not answer: {reason}.")
     });
     let assumptions = assumptions.chain(forecast::other_dc_assumption(&cib)).collect();

@@ -92,7 +92,7 @@ pub(crate) fn collect(
 ) -> Result<ClusterEntries, InspectError> {
     let question = Question::Events { since, until, journal: true };
     let replies = peers::ask::<LoggedEvents>(&question, timeout)?;
-    let (mut entries, mut warnings) = (Vec::new(), Vec::new());
+    let (mut entries, mut warnings, unanswered) = (Vec::new(), Vec::new(), replies.unanswered());
     for (node, (found, clock)) in replies.answers {
         let ahead_ms = if clock.exceeds(CORRECTED_FROM_MS) { clock.ahead_ms } else { 0 };
         warnings.extend((ahead_ms != 0).then(|| {
@@ -116,7 +116,7 @@ pub(crate) fn collect(
             fact: Fact::Event(record.event),
         }));
     }
-    Ok(ClusterEntries { entries, warnings, unanswered: replies.unanswered })
+    Ok(ClusterEntries { entries, warnings, unanswered })
 }
 
 /// A node's name in the cluster, according to its own journal. Without Corosync or a `name` in the

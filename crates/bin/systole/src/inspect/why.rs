@@ -222,6 +222,7 @@ impl WhyReport {
             &Question::Decisions { subject: self.subject.clone(), at },
             timeout,
         )?;
+        self.unanswered = replies.unanswered();
         let time = |decision: Option<&Decision>| decision.map(|it| it.time);
         // A DC without quorum plans actions too, but those of the other partition took effect. For
         // equal times, prefer the decision that has no warnings.
@@ -243,7 +244,6 @@ impl WhyReport {
                 state = found.state;
             }
         }
-        self.unanswered = replies.unanswered;
         Ok(state.filter(|state| Some(state.time) >= time(self.transitions.last())))
     }
 }

@@ -43,6 +43,11 @@ pub struct NodeFacts {
     pub expected_votes: Option<u32>,
     /// The votes of each member by node ID. `corosync-quorumtool -v` can change them.
     pub member_votes: BTreeMap<u32, u32>,
+    /// A salted fingerprint of each usable CIB secret, by `RESOURCE/PARAMETER`. In this field and
+    /// the next, `None` means unknown.
+    pub secrets: Option<BTreeMap<String, String>>,
+    /// The paths of the configured alert agents that the cluster user cannot execute.
+    pub unusable_alert_agents: Option<BTreeSet<String>>,
     /// The user that collected the facts and read the CIB, if it had no privileges. Absent facts
     /// then prove nothing.
     #[serde(skip)]

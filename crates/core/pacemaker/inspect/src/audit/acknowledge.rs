@@ -10,19 +10,20 @@ pub(crate) const PROPERTY: &str = "systole-acknowledge";
 /// The codes of all findings.
 #[rustfmt::skip]
 pub const CODES: &[&str] = &[
-    "agent-differs", "agent-missing", "clock-skew", "cloned-filesystem", "colocation-without-order",
-    "configuration-warning", "consensus-timeout", "constraint-on-member", "corosync-conf-differs",
-    "decision-differs", "disk-full", "disk-read-only", "dlm-quorum-policy", "duplicate-parameter",
-    "fail-count", "fence-device-failed", "fence-race", "fencing-disabled", "fencing-failed",
-    "fencing-level", "health-agent", "ignored-setting", "invalid-configuration",
-    "invalid-operation", "key-differs", "key-exposed", "leftover-constraint", "link-down",
-    "maintenance", "missing-monitor", "missing-parameter", "multiple-active", "name-resolution",
-    "no-answer", "no-dc", "no-quorum", "no-rollback", "node-failure", "not-reloaded",
-    "operation-timeout", "ordering-loop", "qdevice-timeout", "quorum-votes", "remote-start-fences",
-    "remote-start-standby", "resource-down", "sbd-no-reset", "sbd-not-running", "sbd-setting",
-    "sbd-timeout", "shared-plug", "single-link", "ticket-expired", "unclean-node",
-    "unfenceable-node", "unknown-agent", "unknown-node", "unknown-option", "unknown-parameter",
-    "unlisted-node", "unreadable", "unsupported", "version-differs",
+    "agent-differs", "agent-missing", "alert-agent", "clock-skew", "cloned-filesystem",
+    "colocation-without-order", "configuration-warning", "consensus-timeout",
+    "constraint-on-member", "corosync-conf-differs", "decision-differs", "disk-full",
+    "disk-read-only", "dlm-quorum-policy", "duplicate-parameter", "fail-count",
+    "fence-device-failed", "fence-race", "fencing-disabled", "fencing-failed", "fencing-level",
+    "health-agent", "ignored-setting", "invalid-configuration", "invalid-operation", "key-differs",
+    "key-exposed", "leftover-constraint", "link-down", "maintenance", "missing-monitor",
+    "missing-parameter", "multiple-active", "name-resolution", "no-answer", "no-dc", "no-quorum",
+    "no-rollback", "node-failure", "not-reloaded", "operation-timeout", "ordering-loop",
+    "qdevice-timeout", "quorum-votes", "remote-start-fences", "remote-start-standby",
+    "resource-down", "sbd-no-reset", "sbd-not-running", "sbd-setting", "sbd-timeout",
+    "secret-differs", "secret-missing", "shared-plug", "single-link", "ticket-expired",
+    "unclean-node", "unfenceable-node", "unknown-agent", "unknown-node", "unknown-option",
+    "unknown-parameter", "unlisted-node", "unreadable", "unsupported", "version-differs",
 ];
 
 /// An acknowledgement names a code that is not in [`CODES`].

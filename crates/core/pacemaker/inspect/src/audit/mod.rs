@@ -9,6 +9,7 @@ mod dependencies;
 mod failover_time;
 mod failures;
 mod fencing;
+mod files;
 mod history;
 mod migration;
 mod nodes;
@@ -131,6 +132,8 @@ impl Evidence {
         let mut plan = Plan::with_location_scores(Cluster::unpack_with_options(cib, options)?);
         let primitives = primitives::Primitive::all(self, &mut plan);
         options::check(cib, report);
+        options::check_pending_timeout(cib, &plan, report);
+        files::check_alert_agents(self, cib, report);
         constraints::check(&plan, report);
         resources::check(self, &mut plan, &primitives, report);
         Ok(primitives)

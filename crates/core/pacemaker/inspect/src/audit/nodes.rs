@@ -125,7 +125,7 @@ fn compare_files(evidence: &Evidence, report: &mut Report) {
 type NodesByValue<'a> = BTreeMap<Option<&'a String>, Vec<&'a str>>;
 
 /// Groups the nodes by the result of `value`, and leaves out those for which it returns `None`.
-fn group_by<'a>(
+pub(super) fn group_by<'a>(
     evidence: &'a Evidence,
     value: impl Fn(&'a NodeFacts) -> Option<Option<&'a String>>,
 ) -> NodesByValue<'a> {
@@ -140,7 +140,7 @@ fn group_by<'a>(
 
 /// Describes which nodes share a version, without printing the fingerprints. Returns `None` if all
 /// nodes agree.
-fn versions(groups: &NodesByValue<'_>) -> Option<String> {
+pub(super) fn versions(groups: &NodesByValue<'_>) -> Option<String> {
     let describe = |(value, nodes): (&Option<&String>, &Vec<&str>)| {
         format!("{} on {}", value.map_or("missing", |_| "one version"), list(nodes))
     };

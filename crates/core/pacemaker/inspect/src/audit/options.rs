@@ -2,7 +2,9 @@
 
 use ha_xml::{Document, NodeRef};
 use pcmk_types::FeatureSet;
+use pcmk_types::boolean::parse_boolean;
 use pcmk_types::options::{OptionSpec, cluster, primitive};
+use sched_model::Cluster;
 
 use crate::audit::spelling::{advice, similar_name};
 use crate::audit::{Report, acknowledge, constraints, section, subtree};
@@ -48,6 +50,28 @@ pub(crate) fn check(cib: &Document, report: &mut Report) {
                 report.warn("unknown-option", id, message, &step);
             }
         }
+        if (owner.is("op") || owner.is("op_defaults")) && set.elements().any(is_disabling) {
+            let message =
+                format!("{id} has enabled=false as a meta-attribute, which has no effect.");
+            report.warn("unknown-option", id, message, "Set it in the <op> element itself.");
+        }
+    }
+}
+
+fn is_disabling(pair: NodeRef<'_>) -> bool {
+    pair.attr("name") == Some("enabled")
+        && pair.attr("value").and_then(parse_boolean) == Some(false)
+}
+
+/// The scheduler needs the time at which a node became a member.
+pub(crate) fn check_pending_timeout(cib: &Document, cluster: &Cluster, report: &mut Report) {
+    let feature_set = cib.root().attr("crm_feature_set").map(FeatureSet::parse);
+    let lacks_times = feature_set.is_some_and(|it| !it.has_node_state_timestamps());
+    if lacks_times && cluster.options.node_pending_timeout > 0 {
+        let name = cluster::NODE_PENDING_TIMEOUT.name();
+        let message = format!("{name} has no effect below feature set 3.18.0.");
+        let step = "Raise the feature set once you no longer need a rollback.";
+        report.warn("configuration-warning", name, message, step);
     }
 }
 

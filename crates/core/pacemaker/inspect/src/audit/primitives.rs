@@ -115,6 +115,10 @@ impl<'a> Primitive<'a> {
         self.def.class() == Some("stonith")
     }
 
+    pub(crate) fn may_run_on(&self, node: &str) -> bool {
+        self.nodes.iter().any(|it| it.eq_ignore_ascii_case(node))
+    }
+
     /// The only node that its location constraints allow.
     pub(crate) fn pinned_node(&self) -> Option<&str> {
         self.nodes.first().filter(|_| self.nodes.len() == 1).map(|name| &**name)

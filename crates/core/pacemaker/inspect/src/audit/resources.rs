@@ -8,7 +8,9 @@ use scheduler::Plan;
 
 use crate::audit::primitives::Primitive;
 use crate::audit::report::list;
-use crate::audit::{AgentLookup, Evidence, Report, operations, parameters, spelling, storage};
+use crate::audit::{
+    AgentLookup, Evidence, Report, files, operations, parameters, spelling, storage,
+};
 
 pub(crate) fn check(
     evidence: &Evidence,
@@ -21,6 +23,7 @@ pub(crate) fn check(
         // A bundle's agent is in its image.
         if !plan.is_bundled(primitive.rsc) {
             check_installed(evidence, primitive, report);
+            files::check_secrets(evidence, plan, primitive, report);
         }
         operations::check(plan, primitive, report);
         storage::check(plan, primitive, report);
@@ -52,11 +55,9 @@ fn check_health_agent(plan: &Plan, primitive: &Primitive<'_>, report: &mut Repor
 
 fn check_installed(evidence: &Evidence, primitive: &Primitive<'_>, report: &mut Report) {
     let agent = &primitive.agent;
-    let may_run_on = |node: &str| primitive.nodes.iter().any(|it| it.eq_ignore_ascii_case(node));
-    let lacking = evidence
-        .nodes
-        .iter()
-        .filter(|(node, facts)| facts.agents.get(agent) == Some(&None) && may_run_on(node));
+    let lacking = evidence.nodes.iter().filter(|(node, facts)| {
+        facts.agents.get(agent) == Some(&None) && primitive.may_run_on(node)
+    });
     let nodes: Vec<&String> = lacking.map(|(node, _)| node).collect();
     if !nodes.is_empty() {
         let message = format!("The agent {agent} is not installed on {}.", list(&nodes));

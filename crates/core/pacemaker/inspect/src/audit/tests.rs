@@ -175,3 +175,46 @@ fn a_failure_is_predicted_with_votes_that_were_changed_at_run_time() {
     assert_eq!(stops([(1, 1), (2, 1)]), [true, true]);
     assert_eq!(stops([(1, 3), (2, 1)]), [true, false]);
 }
+
+#[test]
+fn secrets_are_compared_on_the_nodes_that_may_use_them() {
+    let cib = CIB
+        .replace("<nvpair id='d'", "<nvpair id='s' name='passwd' value='lrm://'/><nvpair id='d'");
+    let has = |fingerprint: Option<&str>| NodeFacts {
+        secrets: Some(fingerprint.map(|it| ("f/passwd".into(), it.into())).into_iter().collect()),
+        ..NodeFacts::default()
+    };
+    assert_eq!(check(&cib, [has(Some("1")), has(Some("1"))]).0, "");
+    assert_eq!(check(&cib, [has(Some("1")), has(Some("2"))]).0, "secret-differs:f");
+    assert_eq!(check(&cib, [has(Some("1")), has(None)]).0, "secret-missing:f");
+    let ban =
+        "<constraints><rsc_location id='l' rsc='f' node='n2' score='-INFINITY'/></constraints>";
+    let found = check(&cib.replace("<constraints/>", ban), [has(Some("1")), has(None)]).0;
+    assert!(!found.contains("secret"), "{found}");
+    let (found, skipped) = check(&cib, [has(Some("1")), NodeFacts::default()]);
+    assert!(found.is_empty() && skipped.contains("CIB secrets on n2"), "{found}{skipped}");
+}
+
+#[test]
+fn only_an_enabled_alert_needs_its_agent() {
+    let alerts = "<alerts><alert id='on' path='/a'><recipient id='x' value='1'/>\
+        <recipient id='y' value='2'/></alert><alert id='off' path='/a'><meta_attributes id='m'>\
+        <nvpair id='e' name='enabled' value='false'/></meta_attributes></alert></alerts><acls>";
+    let lacking =
+        NodeFacts { unusable_alert_agents: Some(["/a".into()].into()), ..NodeFacts::default() };
+    let (found, skipped) = check(&CIB.replace("<acls>", alerts), [NodeFacts::default(), lacking]);
+    assert_eq!(found, "alert-agent:on");
+    assert!(skipped.contains("alert agents on n1"), "{skipped}");
+}
+
+#[test]
+fn settings_without_an_effect_are_reported() {
+    let found = |cib: &str| check(cib, Default::default()).0;
+    let pending =
+        CIB.replace("name='enable-acl' value='true'", "name='node-pending-timeout' value='60'");
+    assert_eq!(found(&pending), "configuration-warning:node-pending-timeout");
+    assert_eq!(found(&pending.replace("3.16.1", "3.19.6")), "");
+    let operation = "<operations><op id='m' name='monitor' interval='9'><meta_attributes id='x'>\
+        <nvpair id='e' name='enabled' value='false'/></meta_attributes></op></operations></primitive>";
+    assert_eq!(found(&CIB.replace("</primitive>", operation)), "unknown-option:m");
+}

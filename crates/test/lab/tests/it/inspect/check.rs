@@ -51,3 +51,34 @@ fn a_copy_of_systole_checks_the_migration_of_debians_cluster() {
     }
     assert!(compared >= 3, "{compared}");
 }
+
+#[test]
+fn check_finds_unusable_secrets_and_alert_agents() {
+    let cluster = InspectedCluster::start("ours", |_| {});
+    let file = "/var/lib/pacemaker/lrm/secrets/fencing/password";
+    let store = |value: &str| {
+        format!(
+            "mkdir -p $(dirname {file}); echo {value} > {file}; \
+             printf {value} | md5sum | cut -c-32 > {file}.sign"
+        )
+    };
+    for node in 1..=3 {
+        cluster.sh(node, &store("first"));
+        cluster.sh(node, "mkdir -m 755 /run/alerts; install /bin/true /run/alerts/agent");
+    }
+    cluster.sh(1, "crm_resource -r fencing -p password -v lrm://");
+    cluster.sh(1, "cibadmin -M -c -o configuration -X \
+        '<configuration><alerts><alert id=\"log\" path=\"/run/alerts/agent\"/></alerts></configuration>'");
+    cluster.until("echo \"<$(systole check | grep -c -i -e secret -e alert)>\"", "<0>");
+
+    for (node, fault, finding) in [
+        (2, &*store("second"), "[secret-differs]: The secret password of fencing differs"),
+        (3, &format!("echo third > {file}"), "password of fencing is missing or damaged on n3."),
+        (1, "chmod 700 /run/alerts", "[alert-agent]: On n1, hacluster cannot execute"),
+        (2, "chmod 744 /run/alerts/agent", "On n1, n2, hacluster"),
+        (3, "rm /run/alerts/agent", "On n1, n2, n3, hacluster"),
+    ] {
+        cluster.sh(node, fault);
+        cluster.shows("systole check", &[finding]);
+    }
+}
