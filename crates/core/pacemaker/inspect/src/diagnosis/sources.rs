@@ -8,6 +8,7 @@ use pcmk_types::interval::interval_ms;
 use pcmk_types::key::clone_strip;
 use pcmk_types::ocf::agent_status_text;
 use pcmk_types::{ExecStatus, Task};
+use sched_model::attributes::resolve_id_ref;
 use sched_model::reasons::{self, Origin};
 use sched_model::rules::{self, RuleContext};
 use sched_model::{NodeIdx, RscIdx};
@@ -78,7 +79,9 @@ impl Diagnosis {
             Subject::Node(_) => None,
         };
         let context = RuleContext { agent, ..self.plan.rule_context() };
-        scopes.retain(|set| !rules::is_ruled_out(*set, &context));
+        let resolve = |element| resolve_id_ref(&self.plan.document, element);
+        let sets = scopes.into_iter().filter_map(resolve);
+        let sets = sets.filter(|set| !rules::is_ruled_out(*set, &context));
         let is_mentioned = |pair: &NodeRef<'_>| match pair.attr("name") {
             Some("shutdown") if pair.attr("value") == Some("0") => false,
             Some(name) if cause.kind == "health" && name.starts_with("#health") => {
@@ -87,7 +90,10 @@ impl Diagnosis {
             Some(name) => names.contains(&name),
             None => false,
         };
-        let pairs = scopes.into_iter().flat_map(NodeRef::elements).filter(is_mentioned);
+        // A reference may give the pair another name.
+        let named =
+            |pair| if NodeRef::attr(pair, "name").is_some() { Some(pair) } else { resolve(pair) };
+        let pairs = sets.flat_map(NodeRef::elements).filter_map(named).filter(is_mentioned);
         // A rule decides whether its set applies.
         let with_rules = pairs.flat_map(|pair| {
             let rule = pair.parent().and_then(|set| set.child("rule"));

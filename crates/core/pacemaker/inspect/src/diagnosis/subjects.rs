@@ -1,5 +1,7 @@
 //! Builds the answer for a resource or node.
 
+use std::collections::BTreeSet;
+
 use pcmk_types::Task;
 use sched_model::reasons::Cause;
 use sched_model::{NodeIdx, RscFlags, RscIdx};
@@ -11,10 +13,13 @@ const NAMES_MAX: usize = 10;
 
 impl Diagnosis {
     /// What a name refers to. A group, clone or bundle stands for its members and instances, and a
-    /// remote node also for its connection. The result is empty for an unknown name.
+    /// remote node also for its connection. A tag or template stands for its resources. The result
+    /// is empty for an unknown name.
     pub fn subjects(&self, name: &str) -> Vec<Subject> {
         let plan = &self.plan;
-        let is_named = |rsc: RscIdx| *plan[rsc].id == *name || *plan[rsc].def.id == *name;
+        let ids = self.expand(name);
+        let is_named =
+            |rsc: RscIdx| ids.contains(&*plan[rsc].id) || ids.contains(&*plan[rsc].def.id);
         let is_within =
             |rsc: &RscIdx| std::iter::successors(Some(*rsc), |rsc| plan[*rsc].parent).any(is_named);
         let node = plan.node_named(name).map(Subject::Node);
@@ -26,6 +31,18 @@ impl Diagnosis {
                 .extend(all.find(|it| plan[*it].children.is_empty() && plan[*it].parent.is_some()));
         }
         node.into_iter().chain(found.into_iter().map(Subject::Resource)).collect()
+    }
+
+    /// A name, and the IDs that it includes as a tag or template. Tags can be nested.
+    fn expand<'a>(&'a self, name: &'a str) -> BTreeSet<&'a str> {
+        let (mut ids, mut unread) = (BTreeSet::new(), vec![name]);
+        while let Some(id) = unread.pop() {
+            let members = self.plan.tags.get(id).or(self.plan.templates.get(id));
+            if ids.insert(id) {
+                unread.extend(members.into_iter().flatten().map(|it| &**it));
+            }
+        }
+        ids
     }
 
     /// The resources that contain no others, in the order of the configuration. A resource that was
