@@ -102,6 +102,8 @@ pub(super) struct Episode {
     pub switched: BTreeSet<String>,
     /// The primitives that have lost an instance or a role without a stop or a demotion.
     pub lost: BTreeSet<String>,
+    /// The primitives that were active on a node when it lost power, with that node.
+    pub lost_with_node: BTreeSet<(String, Node)>,
     /// Something has changed that concerns every resource, such as quorum or a cluster option.
     pub affects_all: bool,
     pub has_node_change: bool,

@@ -67,7 +67,7 @@ pub(in crate::stacks::whole::generated) fn reaction_ns(
             // The DC may have to wait for a result that was lost.
             bound += action_ns(config) + config.time_ns(&CLUSTER_DELAY);
         }
-        bound + remote_ns(config, violation)
+        bound + remote_ns(truth, config, violation)
     })
 }
 
@@ -87,15 +87,18 @@ fn serial_delays_ns(config: &Config) -> u64 {
 }
 
 /// Each cluster node may try to connect to each remote node. A resource that cannot run on a
-/// remote node has no reason to wait for that.
-fn remote_ns(config: &Config, violation: &Violation) -> u64 {
+/// remote node has no reason to wait for that, unless it was running there when the node was lost.
+fn remote_ns(truth: &Truth, config: &Config, violation: &Violation) -> u64 {
     let member = violation.rsc.as_ref().and_then(|id| config.member(id));
     let member = member.filter(|_| violation.checker == Checker::Availability);
     let remotes = || config.nodes.keys().copied().filter(|node| is_remote(*node));
     let is_independent = member.is_some_and(|member| {
         member.related().iter().all(|it| {
-            !it.resource.is_container()
-                && remotes().all(|node| !availability::is_allowed(*it, node, Role::Started))
+            let needs_node = |node| {
+                availability::is_allowed(*it, node, Role::Started)
+                    || truth.episode.lost_with_node.contains(&(it.id().into(), node))
+            };
+            !it.resource.is_container() && !remotes().any(needs_node)
         })
     });
     let attempts = if is_independent { 0 } else { remotes().count() * config.nodes.len() };

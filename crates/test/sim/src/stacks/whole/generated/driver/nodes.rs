@@ -90,8 +90,10 @@ impl Driver {
         let here =
             self.truth.instances.iter().filter(|(id, _)| id.node == node && !is_remote(node));
         self.truth.unconfirmed.extend(here.map(|(id, it)| (id.clone(), it.held)));
-        let lost = self.truth.instances.extract_if(.., |id, _| id.node == node);
-        self.truth.episode.lost.extend(lost.map(|(_, it)| it.rsc));
+        for (_, lost) in self.truth.instances.extract_if(.., |id, _| id.node == node) {
+            self.truth.episode.lost_with_node.insert((lost.rsc.clone(), node));
+            self.truth.episode.lost.insert(lost.rsc);
+        }
         let state = self.truth.node(node);
         (state.booted_at, state.had_quorum_since_boot) = (None, false);
         state.has_booted_during_fencing = false;
