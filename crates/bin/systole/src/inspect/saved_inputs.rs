@@ -2,12 +2,13 @@
 //!
 //! The inputs contain passwords, so they stay on the node and only the answers travel.
 
+use std::collections::BTreeSet;
 use std::fmt;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use ha_xml::Document;
+use ha_xml::{Document, NodeRef};
 use inspect::diagnosis::{Answer, Diagnosis, StartCounter, Subject};
 use sched_model::{Cluster, UnpackOptions};
 use serde::{Deserialize, Serialize};
@@ -138,11 +139,13 @@ pub(super) fn search(name: &str, at: Option<i64>) -> Result<Decisions, InspectEr
     Ok(found)
 }
 
-/// What an administrator has decided. A change of a ticket does not raise the epoch.
+/// What decides where resources may run. Tickets and node attributes do not raise the epoch.
 #[derive(Debug, PartialEq, Eq)]
 struct Settings {
     epoch: u64,
     active_tickets: Vec<String>,
+    /// The ID and value of each transient node attribute that a constraint's rule tests.
+    tested_attributes: BTreeSet<(String, String)>,
 }
 
 impl Settings {
@@ -152,8 +155,19 @@ impl Settings {
         let active = cluster.tickets.iter().filter(|(_, it)| it.granted && !it.standby);
         let mut active_tickets = Vec::from_iter(active.map(|(name, _)| name.to_string()));
         active_tickets.sort();
-        Self { epoch, active_tickets }
+        Self { epoch, active_tickets, tested_attributes: tested_attributes(&cluster.document) }
     }
+}
+
+fn tested_attributes(cib: &Document) -> BTreeSet<(String, String)> {
+    let constraints = cib.root().child("configuration").and_then(|it| it.child("constraints"));
+    let expressions = constraints.into_iter().flat_map(NodeRef::descendants);
+    let names = BTreeSet::from_iter(expressions.filter_map(|it| it.attr("attribute")));
+    let states = cib.root().child("status").into_iter().flat_map(NodeRef::elements);
+    let sets = states.filter_map(|it| it.child("transient_attributes"));
+    let pairs = sets.flat_map(NodeRef::descendants);
+    let tested = pairs.filter(|it| it.attr("name").is_some_and(|name| names.contains(name)));
+    tested.filter_map(|it| Some((it.xml_id()?.to_owned(), it.attr("value")?.to_owned()))).collect()
 }
 
 /// Whether a transition leaves the subjects stopped, and the settings have changed before the one
@@ -239,8 +253,8 @@ mod tests {
             ("Stopped", 7, Some("site"), true),
             ("Started", 8, None, false),
         ] {
-            let later =
-                Settings { epoch, active_tickets: Vec::from_iter(ticket.map(str::to_owned)) };
+            let active_tickets = Vec::from_iter(ticket.map(str::to_owned));
+            let later = Settings { epoch, active_tickets, tested_attributes: BTreeSet::new() };
             let cib = format!(
                 "<cib epoch='7' have-quorum='1'><configuration><crm_config><cluster_property_set id='o'>\
                  <nvpair id='f' name='stonith-enabled' value='false'/></cluster_property_set></crm_config>\
@@ -253,5 +267,16 @@ mod tests {
             let diagnosis = Diagnosis::new(&cib, UnpackOptions::default()).unwrap();
             assert_eq!(is_undone(&diagnosis, &diagnosis.subjects("a"), &later), expected, "{role}");
         }
+    }
+
+    #[test]
+    fn only_the_node_attributes_that_rules_test_are_settings() {
+        let cib = "<cib><configuration><constraints><rsc_location><rule><expression \
+            attribute='pingd'/></rule></rsc_location></constraints></configuration><status>\
+            <node_state><transient_attributes><instance_attributes><nvpair id='p' name='pingd' \
+            value='0'/><nvpair id='o' name='other' value='1'/></instance_attributes>\
+            </transient_attributes></node_state></status></cib>";
+        let found = tested_attributes(&Document::parse(cib.as_bytes()).unwrap());
+        assert_eq!(found, [("p".into(), "0".into())].into());
     }
 }

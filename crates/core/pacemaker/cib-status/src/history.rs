@@ -90,6 +90,16 @@ impl<'a> History<'a> {
         self.entries().find(|entry| entry.is_last_failure())
     }
 
+    /// [LRM-22] The entry of the latest failure. That is the last action, if its failure is ignored
+    /// and has not replaced an earlier one.
+    pub fn latest_failure(self) -> Option<Entry<'a>> {
+        self.last()
+            .filter(|it| it.on_fail() == Some("ignore"))
+            .into_iter()
+            .chain(self.last_failure())
+            .max_by_key(|it| it.call_id().unwrap_or(u32::MAX))
+    }
+
     /// The latest entry that is not recurring. One without a call ID is pending or lost, and
     /// counts as the latest, unless it is lost and the same DC has requested another action since.
     pub fn last_action(self) -> Option<Entry<'a>> {

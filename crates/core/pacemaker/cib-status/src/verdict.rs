@@ -6,7 +6,7 @@ use ha_xml::{Document, NodeRef};
 use pcmk_types::Task;
 use pcmk_types::key::clone_strip;
 
-use crate::add;
+use crate::{NodeState, add};
 
 /// The planner's conclusions about nodes whose state the history does not show.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -122,8 +122,16 @@ impl Hold {
     }
 
     /// [PLAN-1] A hold for a cluster member whose state no DC knows.
-    pub fn for_unknown_member(held: Held, resources: Selection, node: &str) -> Self {
+    pub fn for_unknown_member(held: Held, resources: Selection, member: NodeState<'_>) -> Self {
         let role = if held == Held::Promotion { "promoted" } else { "running" };
+        let node = member.name();
+        let remedy = match member.has_controller() {
+            true => format!(
+                "Wait for {node} to join, which it does once no action is pending. If it does not, \
+                 read its log, or fence it."
+            ),
+            false => format!("Start Pacemaker on {node}, or fence that node."),
+        };
         Self {
             held,
             resources,
@@ -131,7 +139,7 @@ impl Hold {
             reason: format!(
                 "it may be {role} on {node}, a cluster member that has not joined the DC"
             ),
-            remedy: format!("Start Pacemaker on {node}, or fence that node."),
+            remedy,
         }
     }
 

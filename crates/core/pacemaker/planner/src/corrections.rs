@@ -138,9 +138,11 @@ pub(crate) fn present_as_failed(input: &mut Document, instances: &mut [Contradic
         let Some(history) = state.and_then(|state| state.history(rsc)) else { continue };
         let last = history.last_action().and_then(Entry::call_id).unwrap_or_default();
         let refused_after = *call_id.get_or_insert(last);
-        if history.last_failure().and_then(Entry::call_id).is_some_and(|it| it > refused_after) {
+        if history.latest_failure().and_then(Entry::call_id).is_some_and(|it| it > refused_after) {
             continue;
         }
+        // Without a digest, the parameters would count as changed, which clears the fail counts.
+        let digest = history.last_action().and_then(|it| it.0.attr("op-digest")).map(str::to_owned);
         let history = history.0.id();
         let rc = if *is_promoted { ocf::FAILED_PROMOTED } else { ocf::UNKNOWN_ERROR };
         let key = unplanned_transition_key(0, ocf::NOT_RUNNING);
@@ -151,6 +153,7 @@ pub(crate) fn present_as_failed(input: &mut Document, instances: &mut [Contradic
             rc,
             status: ExecStatus::Done,
             reason: Some("An earlier transition overlooked this instance"),
+            digest: digest.as_deref(),
             ..Record::pending(&id, &operation, &Task::Monitor, &key)
         };
         record.write(input, history);
@@ -181,6 +184,19 @@ pub(crate) mod tests {
             Entry::all_in(cib.root()).count() == 3
         };
         assert_eq!([5, 5, 6].map(&mut is_added), [true, true, false]);
+    }
+
+    #[test]
+    fn a_contradicted_instance_keeps_its_parameters() {
+        let cib = "<cib><status><node_state id='2' uname='n2'><lrm><lrm_resources><lrm_resource \
+            id='db'><lrm_rsc_op id='db_last_0' operation='start' interval='0' rc-code='0' \
+            call-id='3' op-digest='abc'/></lrm_resource></lrm_resources></lrm></node_state>\
+            </status></cib>";
+        let mut cib = Document::parse(cib.as_bytes()).unwrap();
+        let holder = Holder { rsc: "db".into(), node: "n2".into(), is_promoted: false };
+        present_as_failed(&mut cib, &mut [Contradicted::new(holder)]);
+        let digests = Vec::from_iter(Entry::all_in(cib.root()).map(|it| it.0.attr("op-digest")));
+        assert_eq!(digests, [Some("abc"); 2]);
     }
 
     #[test]

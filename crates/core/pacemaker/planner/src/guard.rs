@@ -56,7 +56,7 @@ impl Guard {
             let arrivals = migration_targets.iter().filter(|(target, _)| *target == node.name());
             let arrivals = arrivals.filter_map(|(_, rsc)| node.history(rsc));
             for history in notable.on(node).filter(|it| is_holder(*it)).chain(arrivals) {
-                let has_failed = history.last_failure().map(Entry::call_id)
+                let has_failed = history.latest_failure().map(Entry::call_id)
                     == history.last_action().map(Entry::call_id);
                 let is_ignored = has_failed && ignores_failures.contains(history.id());
                 if !is_ignored

@@ -18,7 +18,7 @@ pub(crate) fn verdict(cib: NodeRef<'_>, constraints: &Constraints<'_>) -> Verdic
     let mut verdict = Verdict::default();
     for node in unjoined(cib).filter(|_| !mutant::active("PLAN-1/remove")) {
         let name = node.name();
-        let hold = |held, resources| Hold::for_unknown_member(held, resources, name);
+        let hold = |held, resources| Hold::for_unknown_member(held, resources, node);
         // Resources keep running when Pacemaker is stopped in maintenance mode.
         let promoted = ids(node.histories().filter(|history| may_be_promoted(*history)));
         if !promoted.is_empty() {
@@ -35,7 +35,7 @@ pub(crate) fn verdict(cib: NodeRef<'_>, constraints: &Constraints<'_>) -> Verdic
             if !doubtful.is_empty() {
                 verdict.holds.push(hold(Held::Start, Selection::Only(doubtful)));
             }
-            verdict.holds.extend(guest_holds(cib, name, &kept_off));
+            verdict.holds.extend(guest_holds(cib, node, &kept_off));
             verdict.holds.push(hold(Held::Promotion, Selection::AllExcept(kept_off)));
         }
     }
@@ -43,7 +43,7 @@ pub(crate) fn verdict(cib: NodeRef<'_>, constraints: &Constraints<'_>) -> Verdic
 }
 
 /// A guest whose container seems stopped would count as fenced without any action.
-fn guest_holds(cib: NodeRef<'_>, member: &str, kept_off: &BTreeSet<String>) -> Vec<Hold> {
+fn guest_holds(cib: NodeRef<'_>, member: NodeState<'_>, kept_off: &BTreeSet<String>) -> Vec<Hold> {
     let mut guests = containers(cib);
     guests.retain(|guest, container| {
         let state = nodes(cib).find(|node| node.id() == guest);

@@ -22,6 +22,7 @@ pub(crate) fn check(plan: &mut Plan, primitive: &Primitive<'_>, report: &mut Rep
     check_intervals(primitive, report);
     check_monitors(plan, primitive, report);
     check_remote_start(plan, primitive, report);
+    check_ignored_failures(plan, primitive, report);
     let Some(metadata) = primitive.description.map(|it| &it.metadata) else { return };
     let (id, agent) = (&primitive.def.id, &primitive.agent);
     let actions = || metadata.actions.iter().map(|it| it.name.as_str());
@@ -52,15 +53,41 @@ pub(crate) fn check(plan: &mut Plan, primitive: &Primitive<'_>, report: &mut Rep
     }
 }
 
+/// The configured `on-fail` of an operation that does not recur, in lower case.
+fn on_fail(plan: &mut Plan, rsc: RscIdx, task: &Task) -> String {
+    let def = Arc::clone(&plan[rsc].def);
+    let config = def.ops.iter().find(|op| op.enabled && op.name.as_ref() == Some(task));
+    let meta = plan.op_meta(rsc, None, task, 0, config);
+    get_attr(&meta, "on-fail").unwrap_or_default().to_ascii_lowercase()
+}
+
+fn check_ignored_failures(plan: &mut Plan, primitive: &Primitive<'_>, report: &mut Report) {
+    let (rsc, id) = (primitive.rsc, &primitive.def.id);
+    // An anonymous instance may run on several nodes anyway, and the others leave nothing running.
+    let is_exclusive = !plan.is_anonymous_clone(plan.uber_parent(rsc))
+        && !primitive.is_fence_device()
+        && !plan[rsc].is_remote_connection;
+    for (task, applies, effect) in [
+        (Task::Stop, is_exclusive, "run"),
+        (Task::Demote, plan.top_is_promotable(rsc), "be promoted"),
+    ] {
+        if applies && on_fail(plan, rsc, &task) == "ignore" {
+            let message = format!(
+                "A failed {task} of {id} counts as a success (on-fail=ignore), so {id} can then \
+                 {effect} on two nodes."
+            );
+            let step = format!("Give its {task} operation another on-fail.");
+            report.warn("ignored-failure", id, message, &step);
+        }
+    }
+}
+
 fn check_remote_start(plan: &mut Plan, primitive: &Primitive<'_>, report: &mut Report) {
     let (rsc, id) = (primitive.rsc, &primitive.def.id);
     if !plan[rsc].is_remote_connection || plan[rsc].container.is_some() {
         return;
     }
-    let def = Arc::clone(&plan[rsc].def);
-    let start = def.ops.iter().find(|op| op.enabled && op.name == Some(Task::Start));
-    let meta = plan.op_meta(rsc, None, &Task::Start, 0, start);
-    let on_fail = get_attr(&meta, "on-fail").unwrap_or_default().to_ascii_lowercase();
+    let on_fail = on_fail(plan, rsc, &Task::Start);
     let (code, effect) = match on_fail.as_str() {
         "fence" if plan.options.fencing_enabled => ("remote-start-fences", "is fenced"),
         "standby" => ("remote-start-standby", "goes into standby"),

@@ -218,3 +218,21 @@ fn settings_without_an_effect_are_reported() {
         <nvpair id='e' name='enabled' value='false'/></meta_attributes></op></operations></primitive>";
     assert_eq!(found(&CIB.replace("</primitive>", operation)), "unknown-option:m");
 }
+
+#[test]
+fn an_ignored_failure_is_reported_where_it_can_double_a_service() {
+    let defaults = "</resources><op_defaults><meta_attributes id='od'>\
+        <nvpair id='of' name='on-fail' value='ignore'/></meta_attributes></op_defaults>";
+    let dummy = |id: &str| format!("<primitive id='{id}' class='ocf' provider='x' type='Dummy'/>");
+    let resources = format!(
+        "{}<clone id='c'>{}</clone><clone id='pc'><meta_attributes id='pm'><nvpair id='pp' \
+         name='promotable' value='true'/></meta_attributes>{}</clone>{defaults}",
+        dummy("single"),
+        dummy("cloned"),
+        dummy("promotable"),
+    );
+    let found = check(&CIB.replace("</resources>", &resources), Default::default()).0;
+    let ignored =
+        Vec::from_iter(found.split(' ').filter_map(|it| it.strip_prefix("ignored-failure:")));
+    assert_eq!(ignored, ["promotable", "single"]);
+}

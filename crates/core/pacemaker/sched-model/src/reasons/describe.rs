@@ -186,6 +186,9 @@ fn repair_advice(entry: &HistoryEntry, is_connection: bool) -> &'static str {
         (Some(ExecStatus::NotInstalled), _) | (_, Some(ocf::NOT_INSTALLED)) => {
             "Install the agent and the software that it needs"
         }
+        (Some(ExecStatus::NoSecrets), _) => {
+            "Run `cibsecret sync` on a node that has the secret, or set it again"
+        }
         (_, Some(ocf::NOT_CONFIGURED | ocf::INVALID_PARAM)) => "Fix the configuration",
         _ => "Find the cause in the node's pacemaker.log and fix it",
     }

@@ -64,6 +64,9 @@ impl Cluster {
         let recorded_rc = op.rc;
         self.remap_result(&mut op, on_fail, expired);
         if expired && self.is_ignored_as_expired(&op, recorded_rc) {
+            if self.counts_as_success(&op) {
+                self.update_role(&op, op.expected, *last_failure, on_fail);
+            }
             return;
         }
         // Nearly all entries of a large cluster are probes that found nothing, which need no cause.
@@ -113,6 +116,14 @@ impl Cluster {
             }
         }
         self.keep_promoted_role(&op);
+    }
+
+    /// [SCHED-144] Whether an expired failure is that of a stop or demotion with `on-fail=ignore`.
+    /// Older entries would otherwise show the role that it has ended.
+    fn counts_as_success(&mut self, op: &RecordedOp) -> bool {
+        self.verdict.is_planned_or_observed()
+            && matches!(op.task, Task::Stop | Task::Demote)
+            && self.failure_handling(op).0 == OnFail::Ignore
     }
 
     /// [SCHED-135] Whether a monitor has succeeded before another found the unmanaged service stopped.

@@ -59,7 +59,9 @@ pub(super) fn name_missing_probes(cluster: &mut Cluster, held_actions: &mut Held
         let probed = cluster.actions.latest_first().filter(is_missing);
         let probed = probed.filter_map(|idx| cluster.actions[idx].rsc);
         let probed = Selection::Only(probed.map(|it| cluster[it].def.id.to_string()).collect());
-        let hold = Hold::for_unknown_member(Held::Start, probed, &cluster[node].name);
+        let mut states = cib_status::nodes(cluster.document.root());
+        let Some(state) = states.find(|it| it.id() == &*cluster[node].id) else { continue };
+        let hold = Hold::for_unknown_member(Held::Start, probed, state);
         let is_held = |idx: &ActionIdx| {
             let action = &cluster.actions[*idx];
             let rsc = action.rsc.filter(|rsc| cluster[*rsc].running_on.is_empty());

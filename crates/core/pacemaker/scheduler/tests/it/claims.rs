@@ -240,12 +240,16 @@ fn a_hold_blocks_an_action_and_its_dependents() {
 
 #[test]
 fn a_start_that_waits_for_a_members_probe_is_listed_as_held() {
-    let pending = "in_ccm='true' crmd='offline' join='down'";
-    let small = TestCluster::of(2).fencing().primitive("db", &[], "").state(1, pending);
-    let device = "<primitive id='power' class='stonith' type='fence_x'/>";
-    let plan = small.resource(device).status("<planner/>").plan();
-    let held = plan.held().map(|(rsc, hold)| (&*plan[rsc].id, &*hold.remedy));
-    assert!(Vec::from_iter(held).contains(&("db", "Start Pacemaker on two, or fence that node.")));
+    for (pending, remedy) in [
+        ("in_ccm='true' crmd='offline' join='down'", "Start Pacemaker on two"),
+        ("in_ccm='true' crmd='online' join='down'", "Wait for two"),
+    ] {
+        let small = TestCluster::of(2).fencing().primitive("db", &[], "").state(1, pending);
+        let device = "<primitive id='power' class='stonith' type='fence_x'/>";
+        let plan = small.resource(device).status("<planner/>").plan();
+        let hold = plan.held().find(|(rsc, _)| &*plan[*rsc].id == "db").unwrap().1;
+        assert!(hold.remedy.starts_with(remedy), "{hold:?}");
+    }
 }
 
 /// [CLAIM-17]

@@ -5,6 +5,7 @@ mod bundles;
 mod constraints;
 mod failures;
 mod handovers;
+mod ignored_failures;
 mod maintenance;
 mod tickets;
 

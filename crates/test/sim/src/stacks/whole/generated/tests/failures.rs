@@ -118,39 +118,3 @@ fn an_ignored_start_failure_has_no_fail_count_after_its_transition_has_ended() {
     assert!(status.attribute(Node(3), "last-failure-a#start_0").is_some(), "{:#?}", driver.story);
     assert_eq!(status.attribute(Node(3), "fail-count-a#start_0"), None);
 }
-
-/// Runs a case in which a monitor of `rsc` fails with this `on-fail`, and the next `verb` fails too,
-/// which is ignored. Returns what has happened since that second failure.
-fn story_after_ignored_failure(rsc: &str, on_fail: &str, verb: Verb, rc: i32) -> Vec<String> {
-    let which = || Which::Id(rsc.into());
-    let mut case = case(&[Action::FailNext(which(), verb, Some(rc)), Action::Crash(which(), rc)]);
-    // Only one instance can crash, and it is the promoted one.
-    set_meta(&mut case.config, 2, "clone-max", "1");
-    let mut members = case.config.resources.iter_mut().flat_map(|it| &mut it.members);
-    let member = members.find(|it| it.id == rsc).expect("a primitive");
-    member.ops.iter_mut().for_each(|op| _ = op.options.insert("on-fail", on_fail.into()));
-    member.ops.push(Op { verb, interval_s: 0, options: [("on-fail", "ignore".into())].into() });
-    let mut driver = Driver::new(&case, &case.config, TraceRetention::Hash);
-    assert_eq!(driver.run(&case).err().map(|it| it.text), None, "{:#?}", driver.story);
-    let action = format!(" {} of {rsc} ", format!("{verb:?}").to_lowercase());
-    let is_failure = |it: &String| it.contains(&action) && it.ends_with(&format!("returns {rc}"));
-    let at = driver.story.iter().position(is_failure).expect("the second failure");
-    driver.story.split_off(at + 1)
-}
-
-/// [LRM-22]
-#[test]
-fn an_instance_is_stopped_after_the_ignored_failure_of_its_demotion() {
-    for rc in [UNKNOWN_ERROR, NOT_RUNNING] {
-        let story = story_after_ignored_failure("db", "restart", Verb::Demote, rc);
-        let next = story.iter().find(|it| it.contains(" of db ") && it.ends_with("begins"));
-        assert!(next.is_some_and(|it| it.contains("stop of db")), "{story:#?}");
-    }
-}
-
-/// [LRM-22]
-#[test]
-fn on_fail_stop_outlasts_the_ignored_failure_of_the_stop() {
-    let story = story_after_ignored_failure("a", "stop", Verb::Stop, UNKNOWN_ERROR);
-    assert!(!story.iter().any(|it| it.contains("start of a ")), "{story:#?}");
-}
