@@ -126,6 +126,9 @@ impl Hold {
         let role = if held == Held::Promotion { "promoted" } else { "running" };
         let node = member.name();
         let remedy = match member.has_controller() {
+            true if member.expected() == Some("banned") => format!(
+                "The DC has rejected {node}, and its log says why. Correct that, or fence the node."
+            ),
             true => format!(
                 "Wait for {node} to join, which it does once no action is pending. If it does not, \
                  read its log, or fence it."

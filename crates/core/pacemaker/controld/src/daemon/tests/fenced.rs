@@ -94,7 +94,7 @@ fn the_log_names_the_node_that_holds_a_promotion() {
             .into();
     kit.plan(&plan(50, &action(2, "promote", "id=\"db\"", 2, "")));
     assert_eq!(kit.count("peer", &["operation=\"promote\""]), 0);
-    assert_eq!(kit.count("log", &["promote action is held", "Wait for n3 to join"]), 1);
+    assert_eq!(kit.count("log", &["promote action is held", "The DC has rejected n3"]), 1);
 }
 
 #[test]
