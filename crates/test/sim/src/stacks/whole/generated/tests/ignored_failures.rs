@@ -29,8 +29,11 @@ fn actions_from(case: &Case, rsc: &str, verb: &str) -> Vec<String> {
 #[test]
 fn an_instance_is_restarted_after_its_failed_demotion() {
     for rc in [UNKNOWN_ERROR, NOT_RUNNING] {
-        let actions =
-            actions_from(&failing_case("db", "restart", Verb::Demote, rc), "db", "demote");
+        let mut case = failing_case("db", "restart", Verb::Demote, rc);
+        // The edit aborts the transition, so the next one has only the history.
+        let edit = Action::Edit(Edit::ChangeReloadable(Which::Id("b".into())));
+        case.steps.push(Step(Trigger::DuringVerb(Verb::Demote), edit));
+        let actions = actions_from(&case, "db", "demote");
         let verbs = Vec::from_iter(actions.iter().filter_map(|it| it.split(' ').next()));
         assert_eq!(verbs, ["demote", "stop", "start", "promote"]);
     }
