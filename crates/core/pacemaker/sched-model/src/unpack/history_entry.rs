@@ -64,10 +64,7 @@ impl Cluster {
         let recorded_rc = op.rc;
         self.remap_result(&mut op, on_fail, expired);
         if expired && self.is_ignored_as_expired(&op, recorded_rc) {
-            if self.counts_as_success(&op) {
-                self.update_role(&op, op.expected, *last_failure, on_fail);
-            }
-            return;
+            return self.unpack_expired(&op, *last_failure, on_fail);
         }
         // Nearly all entries of a large cluster are probes that found nothing, which need no cause.
         if op.status != ExecStatus::Done || recorded_rc != ocf::NOT_RUNNING {
@@ -118,12 +115,20 @@ impl Cluster {
         self.keep_promoted_role(&op);
     }
 
-    /// [SCHED-144] Whether an expired failure is that of a stop or demotion with `on-fail=ignore`.
-    /// Older entries would otherwise show the role that it has ended.
-    fn counts_as_success(&mut self, op: &RecordedOp) -> bool {
-        self.verdict.is_planned_or_observed()
+    /// [SCHED-144] An expired failure has no effect, except that a stop or demotion with
+    /// `on-fail=ignore` remains a success. Older entries would show the role that it has ended.
+    fn unpack_expired(
+        &mut self,
+        op: &RecordedOp,
+        last_failure: Option<EntryId>,
+        on_fail: &mut OnFail,
+    ) {
+        if self.verdict.is_planned_or_observed()
             && matches!(op.task, Task::Stop | Task::Demote)
             && self.failure_handling(op).0 == OnFail::Ignore
+        {
+            self.update_role(op, op.expected, last_failure, on_fail);
+        }
     }
 
     /// [SCHED-135] Whether a monitor has succeeded before another found the unmanaged service stopped.

@@ -7,7 +7,7 @@ use sansio::edge::Output;
 
 use super::kit::{Kit, action, fence, join_confirm, join_request, message, plan, start};
 use super::rules::{START, fenced, last_call};
-use crate::fsm::State;
+use crate::fsm::{Signal, State};
 use crate::links::cib::{CibRequest, Purpose};
 use crate::links::ipc::LinkInput;
 use crate::message::{CrmMessage, Header};
@@ -332,6 +332,13 @@ fn a_dc_that_needs_its_absent_scheduler_starts_an_election_as_the_weakest_candid
     kit.advance(2);
     let vote = ["\"vote\"", "election-age-sec=\"0\"", "election-age-nano-sec=\"0\""];
     assert_eq!((kit.count("peer", &vote), kit.state(), kit.exit), (1, State::Election, None));
+
+    kit.absent = "";
+    kit.advance(10);
+    kit.sent.clear();
+    kit.core.fsm.raise(Signal::Elect("a test".into()));
+    kit.run();
+    assert_eq!([&vote[..1], &vote].map(|it| kit.count("peer", it)), [1, 0], "its rank is back");
 }
 
 #[test]
