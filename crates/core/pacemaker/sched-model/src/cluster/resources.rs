@@ -112,6 +112,14 @@ impl Cluster {
         }
     }
 
+    /// Clears flags on a resource and all its descendants.
+    pub(crate) fn clear_all(&mut self, rsc: RscIdx, flags: RscFlags) {
+        self[rsc].flags.remove(flags);
+        for child in self[rsc].children.clone() {
+            self.clear_all(child, flags);
+        }
+    }
+
     /// Returns a resource's current node, the number of nodes on which it is active, and how many
     /// of those are online and clean.
     ///

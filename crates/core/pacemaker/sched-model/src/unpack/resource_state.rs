@@ -125,16 +125,17 @@ impl Cluster {
         const MAX_SURPLUS: i64 = 1024;
         let number = integer(name.rsplit_once(':')?.1)?;
         let clone = self.uber_parent(self.find(&clone_zero(name))?);
-        let applies = self.verdict.is_planned
-            && self.options.stop_removed
-            && self.is_unique_clone(clone)
-            && self[clone].parent.is_none();
+        let applies =
+            self.verdict.is_planned && self.is_unique_clone(clone) && self[clone].parent.is_none();
         let data = self[clone].as_clone().copied().filter(|_| applies)?;
         if number >= i64::from(data.max) + MAX_SURPLUS {
             return None;
         }
         for _ in i64::from(data.total)..=number {
-            self.add_instance(clone).ok()?;
+            let instance = self.add_instance(clone).ok()?;
+            if !self.options.stop_removed {
+                self.clear_all(instance, RscFlags::MANAGED);
+            }
         }
         self.find(name)
     }

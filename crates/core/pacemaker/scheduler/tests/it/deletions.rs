@@ -103,3 +103,25 @@ fn a_clone_that_has_become_unique_is_promoted_after_the_stop_of_its_former_promo
         assert_eq!(explanation.contains("the stop of db, which is not possible"), !is_promoted);
     }
 }
+
+/// [SCHED-49]
+#[test]
+fn a_surplus_instance_that_is_left_running_counts_for_promoted_max() {
+    let unique = |id, task| entry(id, task, 0).replace("id=\"db\"", &format!("id='{id}'"));
+    let actions = |last_action| {
+        let meta = [("promotable", "true"), ("globally-unique", "true"), ("clone-max", "1")];
+        without_probes(2)
+            .option("stop-orphan-resources", "false")
+            .resource(&collective("clone", "dbs", &meta, &primitive("db", &[], "")))
+            .history(0, unique("db:1", last_action))
+            .history(1, unique("db:0", "start"))
+            .attribute(1, "master-db:0", "100")
+            .status(PLANNED)
+            .actions()
+            .into_iter()
+            .filter(|it| it.starts_with("db:"))
+            .collect::<Vec<_>>()
+    };
+    assert_eq!(actions("start"), ["db:0_promote_0 two"]);
+    assert_eq!(actions("promote"), [""; 0]);
+}
