@@ -155,7 +155,7 @@ fn a_standby_site_waits_for_its_ticket() {
 #[test]
 fn a_guest_is_not_down_without_a_reason_if_its_machine_is_disabled() {
     let guest = r#"s|<resources>|&<primitive id="vm" class="ocf" provider="heartbeat" type="Dummy"><meta_attributes id="v"><nvpair id="g" name="remote-node" value="g1"/><nvpair id="r" name="target-role" value="Stopped"/></meta_attributes></primitive>|"#;
-    assert_cases("check-guest", &[(&[guest], "")]);
+    assert_cases("check-guest-resources", &[(&[guest], "")]);
 }
 
 #[test]
