@@ -73,7 +73,9 @@ pub(crate) fn plan(
     // An abort can change whether a resource is blocked, and so reverse a move that depends on it.
     if !first.is_complete_despite(&exclusions) {
         revised
-    } else if revised.awaits_promotion_scores(&exclusions) && first.keeps_as_much_as(&revised) {
+    } else if [&first, &revised].iter().all(|plan| plan.awaits_promotion_scores(&exclusions))
+        && first.keeps_as_much_as(&revised)
+    {
         // The agents may set no score, and then nothing else would start a transition.
         let recheck_by = &mut first.graph.settings.recheck_by;
         *recheck_by = recheck_by.iter().copied().chain([cluster.now + 1]).min();

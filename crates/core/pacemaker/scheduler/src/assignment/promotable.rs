@@ -10,7 +10,7 @@ use pcmk_types::score::{INFINITY, add_scores};
 use sched_model::resource::VariantData;
 use sched_model::role::NoQuorumPolicy;
 use sched_model::sort::merge_sort;
-use sched_model::{LocationKind, NodeIdx, Role, RscFlags, RscIdx};
+use sched_model::{Cluster, LocationKind, NodeIdx, Role, RscFlags, RscIdx};
 
 use super::Assigner;
 use super::colocation::same_attr_value;
@@ -158,9 +158,9 @@ impl Assigner<'_> {
         self.assign_promotion_prerequisites(clone);
         let mut promoted = 0;
         let mut candidates = self.promotion_candidates(clone);
-        candidates.sort_by_key(|instance| !is_stuck_promoted(self.cluster, *instance));
+        candidates.sort_by_key(|instance| !keeps_promoted_role(self.cluster, *instance));
         for instance in candidates {
-            let least = promoted + i32::from(is_stuck_promoted(self.cluster, instance));
+            let least = promoted + i32::from(keeps_promoted_role(self.cluster, instance));
             self.set_instance_role(instance, &mut promoted);
             promoted = promoted.max(least);
             self.stop_if_only_promotable(instance);
@@ -491,4 +491,15 @@ impl Assigner<'_> {
             }
         }
     }
+}
+
+/// Whether an instance counts for `promoted-max` whatever its score. [SCHED-49] That includes a
+/// surplus instance that is left running.
+fn keeps_promoted_role(cluster: &Cluster, instance: RscIdx) -> bool {
+    let resource = &cluster[instance];
+    is_stuck_promoted(cluster, instance)
+        || cluster.verdict.is_planned
+            && resource.is(RscFlags::REMOVED)
+            && !resource.is(RscFlags::MANAGED)
+            && cluster.state(instance, true) == Role::Promoted
 }
