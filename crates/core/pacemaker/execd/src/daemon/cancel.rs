@@ -138,6 +138,11 @@ impl Executor {
         self.clients.closed(conn);
     }
 
+    /// Whether an action that does not recur is queued or running.
+    pub fn has_pending_action(&self) -> bool {
+        self.ops.values().any(|op| !op.recurs())
+    }
+
     /// Cancels the recurring actions that a disconnection would cancel, for all clients.
     pub fn drop_recurring(&mut self, now: Now) {
         self.has_dropped_recurring = true;

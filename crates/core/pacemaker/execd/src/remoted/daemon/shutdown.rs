@@ -79,9 +79,11 @@ impl Remoted {
         if controller != closed && !mutant::active("RMD-1/weaken") {
             return;
         }
-        // A newer peer that has not registered yet is taking over. It receives the shutdown request
-        // when it registers.
-        if self.peers.range(controller..).any(|(conn, _)| !self.controllers.contains(conn)) {
+        // A newer peer that has not registered yet is taking over. A controller that leaves an
+        // action pending has crashed. The next one receives the shutdown request when it registers.
+        if self.peers.range(controller..).any(|(conn, _)| !self.controllers.contains(conn))
+            || self.executor.has_pending_action()
+        {
             self.timers.arm(Timer::ShutdownAck, now.mono + ACK_TIMEOUT);
         } else {
             self.exit(now);

@@ -87,3 +87,16 @@ fn a_takeover_that_has_not_registered_yet_is_waited_for() {
     bench.forward(NEW, "shutdown_ack", "0", "");
     assert_eq!((bench.pass(3600).exit(), bench.leave(NEW).exit()), (None, Some(0)));
 }
+
+#[test]
+fn a_controller_that_leaves_during_a_stop_is_replaced() {
+    let mut bench = stopping();
+    bench.forward(OLD, "shutdown_ack", "0", "");
+    let data =
+        |attrs| format!("<lrmd_calldata><lrmd_rsc lrmd_rsc_id='r' {attrs}/></lrmd_calldata>");
+    let agent = data("lrmd_class='ocf' lrmd_provider='p' lrmd_type='t'");
+    bench.request(OLD, "lrmd_rsc_register", "", &agent);
+    bench.request(OLD, "lrmd_rsc_exec", "", &data("lrmd_rsc_action='stop' lrmd_timeout='90000'"));
+    assert!(!bench.leave(OLD).0.contains(&Output::StopListening(LISTENER)));
+    assert_eq!(bench.join(NEW, "1.1").attrs(NEW, "lrmd_ipc_op"), ["", "shutdown_req"]);
+}
