@@ -5,13 +5,13 @@
 pub(crate) mod attrd;
 pub(crate) mod controller;
 pub(crate) mod fencer;
-mod message;
 pub(crate) mod pacemakerd;
 pub(crate) mod request;
 
 use std::time::Duration;
 
 use pcmk_client::ipc::Error;
+use pcmk_client::ipc::message;
 use pcmk_types::codes::ReturnCode;
 
 use crate::errno::{EAGAIN, ECONNREFUSED, ECONNRESET, ENOTCONN};

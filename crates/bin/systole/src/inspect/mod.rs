@@ -2,6 +2,7 @@
 
 pub(crate) mod check;
 pub(crate) mod cib;
+mod controller;
 pub(crate) mod corosync;
 mod error;
 mod facts;

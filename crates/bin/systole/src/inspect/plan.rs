@@ -10,7 +10,7 @@ use inspect::forecast::{self, Change, Forecast, Impact, Proposal, Request, Step}
 use pcmk_client::local_agents::{InstalledAgents, NoUnits};
 
 use super::questions::{self, Question};
-use super::{InspectError, cib, facts, output, peers, settings};
+use super::{InspectError, cib, controller, facts, output, peers, settings};
 use crate::arguments::Args;
 
 const EXIT_INTERRUPTION: u8 = 1;
@@ -72,6 +72,8 @@ fn live(args: &Args) -> Result<Present, InspectError> {
     let assumptions = replies.unanswered().into_iter().map(|(node, reason)| {
         format!("The CIB is right about {node}, which did not answer: {reason}.")
     });
+    let joining = "The local CIB is current, although this node is waiting to join the DC.";
+    let assumptions = assumptions.chain(controller::is_joining().then(|| joining.to_owned()));
     let assumptions = assumptions.chain(forecast::other_dc_assumption(&cib)).collect();
     let nodes = replies.answers.into_iter().map(|(node, (facts, _))| (node, facts)).collect();
     Ok(Present { evidence: Evidence { is_live: true, ..evidence(nodes, None) }, cib, assumptions })

@@ -13,7 +13,7 @@ use serde::Serialize;
 
 use super::questions::{Question, require_privilege, user_name};
 use super::saved_inputs::{self, Decision, Decisions, RepeatedStarts};
-use super::{CLIENT_NAME, InspectError, cib, output, peers, times};
+use super::{CLIENT_NAME, InspectError, cib, controller, output, peers, times};
 use crate::arguments::Args;
 
 /// Up to this product of nodes and resources, the saved inputs are small enough to be searched even
@@ -23,6 +23,8 @@ const SMALL_CLUSTER: usize = 1000;
 const BRIEF_WAIT: Duration = Duration::from_secs(2);
 const PARTIAL_CIB: &str = "An ACL may hide a part of the CIB from this user, so this answer can be \
                            wrong. For the whole CIB, run the command as root.";
+const JOINING: &str = "This node is waiting to join the DC, so its CIB may be outdated. Ask on \
+                       another node too.";
 const NO_STATUS: &str = "The file has no status, so this answer assumes that all nodes have just \
                          joined. For the present state, save the CIB with `cibadmin --query`.";
 
@@ -148,6 +150,7 @@ impl WhyReport {
         let history = fencing_history();
         let subjects = self.add_present(&diagnosis, history.as_deref())?;
         self.warnings.extend(is_partial.then(|| PARTIAL_CIB.to_owned()));
+        self.warnings.extend(controller::is_joining().then(|| JOINING.to_owned()));
         let history = history.unwrap_or_default();
         if self.subject.is_empty() {
             return Ok(());

@@ -22,9 +22,11 @@ pub(crate) fn verdict(cib: NodeRef<'_>, constraints: &Constraints<'_>) -> Verdic
         // Resources keep running when Pacemaker is stopped in maintenance mode.
         let promoted = ids(node.histories().filter(|history| may_be_promoted(*history)));
         if !promoted.is_empty() {
-            let reason = format!(
-                "it was last known to be promoted on {name}, where Pacemaker is not running"
-            );
+            let state = match node.has_controller() {
+                true => "which has not joined the DC",
+                false => "where Pacemaker is not running",
+            };
+            let reason = format!("it was last known to be promoted on {name}, {state}");
             verdict.holds.push(Hold { reason, ..hold(Held::Promotion, Selection::Only(promoted)) });
         }
         if is_idle(node) {

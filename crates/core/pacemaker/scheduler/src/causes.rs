@@ -332,6 +332,11 @@ pub(crate) fn unavailable(cluster: &Cluster, node: NodeIdx) -> Cause {
     } else if details.unclean {
         let confirm = format!("power {name} off and then run `stonith_admin --confirm {name}`");
         ("unclean and cannot be fenced", Some(format!("Configure fencing, or {confirm}.")))
+    } else if details.pending && has_controller(cluster, node) {
+        (
+            "still joining the cluster",
+            Some(format!("Wait for {name} to join, or else read its log.")),
+        )
     } else if details.pending {
         let state = if details.expected_up {
             "still joining the cluster"
@@ -510,4 +515,9 @@ pub(crate) fn from_hold(cluster: &Cluster, hold: &Hold) -> Cause {
         Some(node) => cause.with_node_origin(cluster, node),
         None => cause,
     }
+}
+
+fn has_controller(cluster: &Cluster, node: NodeIdx) -> bool {
+    let mut states = cib_status::cluster_nodes(cluster.document.root());
+    states.any(|it| it.id() == &*cluster[node].id && it.has_controller())
 }

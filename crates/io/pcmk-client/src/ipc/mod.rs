@@ -8,6 +8,7 @@
 
 mod client;
 mod header_format;
+pub mod message;
 mod users;
 
 use qb_ipc::{AccessRule, ServerConfig, Transport};

@@ -76,7 +76,10 @@ fn check_ignored_failures(plan: &mut Plan, primitive: &Primitive<'_>, report: &m
                 "A failed {task} of {id} counts as a success (on-fail=ignore), so {id} can then \
                  {effect} on two nodes."
             );
-            let step = format!("Give its {task} operation another on-fail.");
+            let step = format!(
+                "Run `crm_resource --cleanup -r {id}`, or an earlier failure will count. Then give \
+                 its {task} operation another on-fail."
+            );
             report.warn("ignored-failure", id, message, &step);
         }
     }

@@ -139,8 +139,9 @@ impl Answer {
         let node = &self.subject;
         if is_pending(history, node) && self.causes.iter().all(|cause| cause.kind != "fencing") {
             self.answer += &format!(" An attempt to fence {node} is pending.");
-            self.next_step =
-                format!("Wait for its result. `stonith_admin --history {node}` shows its origin.");
+            self.next_step = format!(
+                "Wait for its result. `stonith_admin --history {node} --verbose` shows its origin."
+            );
         }
     }
 

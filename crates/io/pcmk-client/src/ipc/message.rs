@@ -8,12 +8,12 @@ use ha_xml::{Document, Form};
 use pcmk_types::FeatureSet;
 
 /// The name by which a daemon addresses its replies to this process.
-pub(super) fn sender_name(tool: &str) -> String {
+pub fn sender_name(tool: &str) -> String {
     format!("{}_{tool}", std::process::id())
 }
 
 /// A request without data. `from` and `to` are subsystem names.
-pub(super) fn request(from: &str, task: &str, to: Option<&str>) -> String {
+pub fn request(from: &str, task: &str, to: Option<&str>) -> String {
     let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
     let reference = format!("{task}-{from}-{}-0", now.as_secs());
     element(
@@ -32,7 +32,7 @@ pub(super) fn request(from: &str, task: &str, to: Option<&str>) -> String {
 }
 
 /// The registration that a client must send to the controller before any other request.
-pub(super) fn hello(tool: &str) -> String {
+pub fn hello(tool: &str) -> String {
     let id = std::process::id().to_string();
     let options = [
         ("major_version", Some("0")),
@@ -44,19 +44,19 @@ pub(super) fn hello(tool: &str) -> String {
 }
 
 /// The XML of an empty element with those attributes that have a value.
-pub(super) fn element(name: &str, attributes: &[(&str, Option<&str>)]) -> String {
+pub fn element(name: &str, attributes: &[(&str, Option<&str>)]) -> String {
     let element = Document::new(name).expect("the name is a constant");
     serialize(element, attributes.iter().filter_map(|(name, value)| Some((*name, (*value)?))))
 }
 
 /// Adds attributes to the header of a [`request`].
-pub(super) fn with_attributes(request: &str, attributes: &[(&str, &str)]) -> String {
+pub fn with_attributes(request: &str, attributes: &[(&str, &str)]) -> String {
     let request = Document::parse(request.as_bytes()).expect("this module built the request");
     serialize(request, attributes.iter().copied())
 }
 
 /// Adds data to a [`request`] that has none.
-pub(super) fn with_data(request: &str, data: &str) -> String {
+pub fn with_data(request: &str, data: &str) -> String {
     let header = request.strip_suffix("/>").expect("an element without children");
     format!("{header}><crm_xml>{data}</crm_xml></create_request_adv>")
 }
