@@ -159,7 +159,10 @@ impl Plan {
         let snapshot = ledger.last_snapshot(rsc);
         let name = |node: NodeIdx| Arc::clone(&self[node].name);
         let to = resource.assigned_node();
-        let nodes = self.node_order.iter().copied();
+        // That a connection cannot run on a remote node explains nothing.
+        let is_candidate =
+            |node: &NodeIdx| !(resource.is_remote_connection && self[*node].is_remote());
+        let nodes = self.node_order.iter().copied().filter(is_candidate);
         let nodes = nodes.filter_map(|node| self.explain_node(ledger, rsc, node));
         let is_primitive = resource.children.is_empty();
         let nodes: Vec<NodeReport> = nodes.collect();

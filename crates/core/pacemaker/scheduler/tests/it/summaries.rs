@@ -564,3 +564,10 @@ fn the_state_on_a_remote_node_is_unknown_once_its_host_is_lost() {
         ]
     );
 }
+
+#[test]
+fn remote_nodes_do_not_explain_where_a_connection_starts() {
+    let lines = text(&without_probes(1).resource(FAR), "far").concat();
+    assert!(lines.starts_with("far is stopped and will start on one"), "{lines}");
+    assert!(!lines.contains("Pacemaker Remote nodes"), "{lines}");
+}
