@@ -180,6 +180,12 @@ fn only_a_priority_that_favours_one_node_prevents_a_fence_race() {
         r#"{promotable}; s/"promotable"/"interleave"/; /<rsc_colocation/d; s/first-action=.promote.//; s/<op id="m2"[^>]*>//"#
     );
     assert_findings(&scratch, priority, CHECK, (0, ""));
+    for (max, expected) in [("7s", (0, "")), ("20s", (1, "fence-race"))] {
+        let random = format!(
+            r#"{priority}; s|<nvpair id="pdu-map"|<nvpair id="max" name="pcmk_delay_max" value="{max}"/>&|"#
+        );
+        assert_findings(&scratch, &random, CHECK, expected);
+    }
     assert_findings(&scratch, &promotable, CHECK, (0, ""));
     assert_findings(&scratch, &plain, CHECK, (2, "fence-race"));
 }

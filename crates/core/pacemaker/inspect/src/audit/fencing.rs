@@ -203,6 +203,27 @@ fn check_races(fencers: &Fencers<'_>, plan: &Plan, report: &mut Report) {
             "Give one target a delay with pcmk_delay_base, set pcmk_delay_max, or let a \
              quorum device decide.",
         );
+    } else {
+        check_priority_delay(fencers, plan, report);
+    }
+}
+
+/// Reports a `priority-fencing-delay` that the devices' own delays can outweigh.
+fn check_priority_delay(fencers: &Fencers<'_>, plan: &Plan, report: &mut Report) {
+    let (names, priority_s) = (|| fencers.by_node.keys(), plan.options.priority_fencing_delay);
+    let pairs =
+        names().flat_map(|one| names().filter(move |it| *it != one).map(move |it| (one, it)));
+    let lead_s = pairs.filter_map(|(one, other)| {
+        let (longest, shortest) = fencers.delay_s(one, other).zip(fencers.delay_s(other, one))?;
+        Some(longest.end().saturating_sub(*shortest.start()))
+    });
+    if let Some(lead_s) = lead_s.max().filter(|it| priority_s > 0 && *it > priority_s) {
+        let message = format!(
+            "The delays of the fence devices can differ by {lead_s} s, which exceeds \
+             priority-fencing-delay. The node with the higher priority can therefore be fenced."
+        );
+        let step = format!("Set priority-fencing-delay to {} s.", lead_s.saturating_mul(2));
+        report.warn("fence-race", CLUSTER, message, &step);
     }
 }
 

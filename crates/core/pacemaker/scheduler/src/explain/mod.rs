@@ -103,6 +103,8 @@ pub struct FenceReport {
     pub is_in_graph: bool,
     /// The resource that contains the node, if that is a guest.
     pub container: Option<Arc<str>>,
+    /// The `priority-fencing-delay` that applies to it, in seconds.
+    pub delay_s: u32,
 }
 
 impl Plan {
@@ -390,7 +392,17 @@ impl Plan {
             let container = self.guest_container(node).map(|it| Arc::clone(&self[it].id));
             let (node, is_in_graph) =
                 (Arc::clone(&self[node].name), action.is(ActionFlags::ADDED_TO_GRAPH));
-            fencing.push(FenceReport { task, node, reason, causes, is_in_graph, container });
+            let delay = action.meta("priority-fencing-delay");
+            let delay_s = delay.and_then(|it| it.parse().ok()).unwrap_or(0);
+            fencing.push(FenceReport {
+                task,
+                node,
+                reason,
+                causes,
+                is_in_graph,
+                container,
+                delay_s,
+            });
         }
         fencing
     }

@@ -99,6 +99,9 @@ impl FenceReport {
         if !active.is_empty() {
             details.push(format!("It may still be running {}", join_with_and(&active)));
         }
+        if let delay_s @ 1.. = self.delay_s {
+            details.push(format!("The fencing waits for {delay_s} s (priority-fencing-delay)"));
+        }
         let decision = match self.is_in_graph {
             true => format!("Node {node} will be fenced ({task})"),
             false => format!("Node {node} needs fencing ({task}), which cannot run yet"),

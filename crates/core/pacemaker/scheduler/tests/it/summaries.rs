@@ -571,3 +571,12 @@ fn remote_nodes_do_not_explain_where_a_connection_starts() {
     assert!(lines.starts_with("far is stopped and will start on one"), "{lines}");
     assert!(!lines.contains("Pacemaker Remote nodes"), "{lines}");
 }
+
+#[test]
+fn the_delay_of_a_fencing_is_named() {
+    let small = TestCluster::of(2).primitive("web", &[("priority", "1")], "");
+    let small = small.fencing().resource(DEVICE).option("priority-fencing-delay", "15");
+    let plan = plan_of(&small.ran(0, "web", "start", 0).state(0, LOST).parsed());
+    let details = plan.fence_reports()[0].summary().details;
+    assert_eq!(details[1], "The fencing waits for 15 s (priority-fencing-delay)");
+}
