@@ -77,7 +77,7 @@ fn check_ignored_failures(plan: &mut Plan, primitive: &Primitive<'_>, report: &m
                  {effect} on two nodes."
             );
             let step = format!(
-                "Run `crm_resource --cleanup -r {id}`, or an earlier failure will count. Then give \
+                "Run `crm_resource --refresh -r {id}`, or an earlier failure will count. Then give \
                  its {task} operation another on-fail."
             );
             report.warn("ignored-failure", id, message, &step);
