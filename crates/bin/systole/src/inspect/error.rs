@@ -70,7 +70,8 @@ impl fmt::Display for InspectError {
                  their logs and files",
             ),
             Self::NoDc => f.write_str(
-                "the cluster has no DC, so its status may be outdated. Try again after the election",
+                "the cluster has no DC, or this node has not joined it, so the status may be \
+                 outdated. Try again later, or on another node",
             ),
             Self::Forecast(error) => error.fmt(f),
             Self::InvalidQuestion(error) => {

@@ -23,8 +23,6 @@ const SMALL_CLUSTER: usize = 1000;
 const BRIEF_WAIT: Duration = Duration::from_secs(2);
 const PARTIAL_CIB: &str = "An ACL may hide a part of the CIB from this user, so this answer can be \
                            wrong. For the whole CIB, run the command as root.";
-const JOINING: &str = "This node is waiting to join the DC, so its CIB may be outdated. Ask on \
-                       another node too.";
 const NO_STATUS: &str = "The file has no status, so this answer assumes that all nodes have just \
                          joined. For the present state, save the CIB with `cibadmin --query`.";
 
@@ -141,7 +139,8 @@ impl WhyReport {
         let is_partial =
             require_privilege().is_err() && !inspect::audit::sees_everything(&cib, &user_name());
         let membership = sample.recv_timeout(BRIEF_WAIT).ok().and_then(Result::ok);
-        let mut diagnosis = Diagnosis::live(cib, cib::unpack_options(None), membership)?;
+        let mut diagnosis = Diagnosis::live(cib, cib::unpack_options(None), membership)?
+            .with_joining(controller::is_joining());
         let size = diagnosis.plan().nodes.len() * diagnosis.plan().resources.len();
         let reads_past = size <= SMALL_CLUSTER && require_privilege().is_ok();
         if reads_past {
@@ -150,7 +149,6 @@ impl WhyReport {
         let history = fencing_history();
         let subjects = self.add_present(&diagnosis, history.as_deref())?;
         self.warnings.extend(is_partial.then(|| PARTIAL_CIB.to_owned()));
-        self.warnings.extend(controller::is_joining().then(|| JOINING.to_owned()));
         let history = history.unwrap_or_default();
         if self.subject.is_empty() {
             return Ok(());

@@ -135,15 +135,14 @@ impl Hold {
             ),
             false => format!("Start Pacemaker on {node}, or fence that node."),
         };
-        Self {
-            held,
-            resources,
-            subject: Subject::Node(node.to_owned()),
-            reason: format!(
-                "it may be {role} on {node}, a cluster member that has not joined the DC"
-            ),
-            remedy,
-        }
+        // A node that was fenced or has shut down is expected to be down until it has joined.
+        let reason = match member.has_controller() && member.expected() == Some("down") {
+            true => format!("it must be probed on {node}, which is joining the cluster"),
+            false => {
+                format!("it may be {role} on {node}, a cluster member that has not joined the DC")
+            }
+        };
+        Self { held, resources, subject: Subject::Node(node.to_owned()), reason, remedy }
     }
 
     /// The node whose state is in doubt, unless the hold is for a ticket.

@@ -332,18 +332,8 @@ pub(crate) fn unavailable(cluster: &Cluster, node: NodeIdx) -> Cause {
     } else if details.unclean {
         let confirm = format!("power {name} off and then run `stonith_admin --confirm {name}`");
         ("unclean and cannot be fenced", Some(format!("Configure fencing, or {confirm}.")))
-    } else if details.pending && has_controller(cluster, node) {
-        (
-            "still joining the cluster",
-            Some(format!("Wait for {name} to join, or else read its log.")),
-        )
     } else if details.pending {
-        let state = if details.expected_up {
-            "still joining the cluster"
-        } else {
-            "not running Pacemaker, or is still joining"
-        };
-        (state, Some(format!("Make sure that Pacemaker runs on {name}.")))
+        pending_state(cluster, node)
     } else if let Some(host) = cluster.guest_host_in_maintenance(node) {
         ("in maintenance with its host", unavailable(cluster, host).remedy)
     } else if details.maintenance && !is_true(cluster.own_attr(node, "maintenance")) {
@@ -517,7 +507,23 @@ pub(crate) fn from_hold(cluster: &Cluster, hold: &Hold) -> Cause {
     }
 }
 
-fn has_controller(cluster: &Cluster, node: NodeIdx) -> bool {
+/// The state of a member whose controller has not joined, and the remedy.
+fn pending_state(cluster: &Cluster, node: NodeIdx) -> (&'static str, Option<String>) {
+    const JOINING: &str = "still joining the cluster";
+    let (details, name) = (&cluster[node], &cluster[node].name);
     let mut states = cib_status::cluster_nodes(cluster.document.root());
-    states.any(|it| it.id() == &*cluster[node].id && it.has_controller())
+    if states.any(|it| it.id() == &*details.id && it.has_controller()) {
+        return (JOINING, Some(format!("Wait for {name} to join, or else read its log.")));
+    }
+    let state =
+        if details.expected_up { JOINING } else { "not running Pacemaker, or is still joining" };
+    (state, Some(format!("Make sure that Pacemaker runs on {name}.")))
+}
+
+/// [SCHED-145] The cause of a ban that ends when a remote node is connected.
+pub(crate) fn unconnected(cluster: &Cluster, node: NodeIdx) -> Cause {
+    let name = &cluster[node].name;
+    Cause::new("node", format!("{name} has yet to be connected"))
+        .with_node_origin(cluster, node)
+        .with_remedy(format!("Wait for the connection, which needs pacemaker_remote on {name}."))
 }

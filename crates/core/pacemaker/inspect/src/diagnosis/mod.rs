@@ -39,6 +39,8 @@ pub struct Diagnosis {
     actions: BTreeMap<Subject, Vec<ActionIdx>>,
     cites_lines: bool,
     membership: Option<Membership>,
+    /// Whether the local controller is waiting to join a DC.
+    is_joining: bool,
     /// The names of the parameters that differ from those in an earlier CIB.
     changed_parameters: BTreeMap<RscIdx, Vec<String>>,
     /// What the next expiry will do to each resource, by ID.
@@ -63,6 +65,7 @@ impl Diagnosis {
             plan,
             cites_lines: false,
             membership: None,
+            is_joining: false,
             changed_parameters: BTreeMap::new(),
             expiry_notes: BTreeMap::new(),
             tracer: RefCell::default(),
@@ -91,7 +94,18 @@ impl Diagnosis {
                 "The cluster is in maintenance mode, and recovers nothing.",
             ),
             (!self.plan.quorate, "This partition has no quorum."),
-            (!has_dc, "There is no DC, so no action is executed and the status may be outdated."),
+            (
+                !has_dc && !self.is_joining,
+                "There is no DC, so no action is executed and the status may be outdated.",
+            ),
+            (
+                !has_dc && self.is_joining,
+                "There is no DC, or this node has yet to join it. Ask on another node too.",
+            ),
+            (
+                has_dc && self.is_joining,
+                "This node is waiting to join the DC, so its CIB may be outdated. Ask on another node too.",
+            ),
         ];
         let general = conditions.into_iter().filter(|it| it.0).map(|it| it.1.to_owned());
         let leases = self.plan.verdict.expired_tickets().into_iter().map(|ticket| {

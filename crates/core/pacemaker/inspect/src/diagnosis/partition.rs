@@ -47,6 +47,12 @@ impl Diagnosis {
         Ok(Self { membership, ..Self::new(&cib, options)?.with_expiries(&cib, options) })
     }
 
+    /// Sets whether the local controller is waiting to join a DC, of which the CIB may know nothing.
+    #[must_use]
+    pub fn with_joining(self, is_joining: bool) -> Self {
+        Self { is_joining, ..self }
+    }
+
     /// Whether the status shows no node as online, so that it says nothing.
     pub(crate) fn is_unformed(&self) -> bool {
         self.membership.is_some() && self.plan.nodes.iter().all(|it| !it.online || it.pending)
@@ -67,8 +73,11 @@ impl Diagnosis {
                 answer: format!("{decision}: {text}."),
                 decision,
                 details: Vec::new(),
-                next_step: "Wait for the election of a DC (dc-deadtime), or check this user's ACL."
-                    .to_owned(),
+                next_step: match self.is_joining {
+                    true => "Wait for the election of a DC (dc-deadtime), or for the DC's pending actions.",
+                    false => "Wait for the election of a DC (dc-deadtime), or check this user's ACL.",
+                }
+                .to_owned(),
                 causes: vec![Cause::new("membership", text)],
             }
         })

@@ -39,7 +39,8 @@ pub(super) struct Draft {
 pub(super) enum FencingState {
     Pending,
     Failed(String),
-    /// Only an administrator has requested it. It has failed, and the cluster does not wait for it.
+    /// It has failed, and the cluster does not wait for it: only an administrator has requested it,
+    /// or its cause has been cleaned up.
     GivenUp(String),
     Done,
     /// The node has returned before it was fenced.

@@ -1,6 +1,7 @@
 //! Incidents from staged journals and logs. The simulator's stack `incidents` covers random faults.
 
 mod attributes;
+mod cleanups;
 mod guests;
 mod reboots;
 

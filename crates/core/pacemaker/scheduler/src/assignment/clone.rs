@@ -10,6 +10,7 @@ use sched_model::{LocationKind, NodeIdx, ResourceKind, Role, RscFlags, RscIdx};
 use super::Assigner;
 use super::colocation::same_attr_value;
 use super::primitive::force_stop;
+use crate::causes;
 use crate::common::resources::max_per_node;
 use crate::constraints::{Colocation, ColocationIdx};
 
@@ -28,6 +29,7 @@ impl Assigner<'_> {
         }
         self.cluster[rsc].flags.insert(RscFlags::ASSIGNING);
         if self.cluster[rsc].is(RscFlags::PROMOTABLE) {
+            self.avoid_unconnected(rsc);
             self.add_promotion_scores(rsc);
             self.save_own_scores(rsc);
         }
@@ -53,6 +55,24 @@ impl Assigner<'_> {
         }
         self.cluster[rsc].flags.remove(RscFlags::UNASSIGNED | RscFlags::ASSIGNING);
         None
+    }
+
+    /// [SCHED-145] Keeps an active clone off the remote nodes that the transition has yet to connect.
+    /// Its promotions would wait for the instance there, and so for an attempt that may time out.
+    fn avoid_unconnected(&mut self, clone: RscIdx) {
+        let active = self.cluster.locations(clone, LocationKind::Current);
+        if !self.cluster.verdict.is_planned || active.is_empty() || self.cluster.is_bundled(clone) {
+            return;
+        }
+        for node in self.cluster.node_order.clone() {
+            let state = &self.cluster[node];
+            let may_run_there =
+                self.cluster.verdict.unseen.contains(&*state.name) || active.contains(&node);
+            if state.awaits_connection && !may_run_there && !self.cluster.is_guest(node) {
+                self.cluster.set_cause(|cluster| causes::unconnected(cluster, node));
+                self.cluster.add_score(clone, node, -INFINITY);
+            }
+        }
     }
 
     /// Whether a colocation is applied instance by instance. [SCHED-25] A mandatory anti-colocation

@@ -11,7 +11,7 @@ use super::Assigner;
 use super::primitive::unassign;
 use crate::causes;
 use crate::causes::no_instance_cause;
-use crate::common::resources::{instance_number, is_fully_managed, parent_entry};
+use crate::common::resources::{instance_number, is_fully_managed, is_left_surplus, parent_entry};
 
 impl Assigner<'_> {
     fn can_run_instance(&self, instance: RscIdx, node: NodeIdx, per_node: i32) -> bool {
@@ -306,6 +306,12 @@ impl Assigner<'_> {
         }
         let optimal = if available > 0 { (max / available).max(1) } else { 1 };
         let mut assigned = 0;
+        // [SCHED-49] A surplus instance that is left running takes no other instance's place.
+        for instance in instances.iter().copied() {
+            if is_left_surplus(self.cluster, instance) {
+                self.assign_instance(instance, None, per_node);
+            }
+        }
         for instance in instances.iter().copied() {
             if assigned >= max {
                 break;

@@ -23,7 +23,6 @@ impl Assigner<'_> {
     pub(super) fn promotion_candidates(&mut self, clone: RscIdx) -> Vec<RscIdx> {
         let mut instances = self.cluster[clone].children.clone();
         self.rank_for_dependents(clone, &mut instances);
-        self.defer_unconnected(&mut instances);
         for pins in [&self.exclusions.pins, &self.exclusions.kept_promotions] {
             instances.sort_by_key(|instance| !is_promotion_pinned(self.cluster, pins, *instance));
         }
@@ -46,21 +45,6 @@ impl Assigner<'_> {
                 })
         });
         instances
-    }
-
-    /// [SCHED-145] While an instance is promoted, moves those to the end whose remote nodes have yet
-    /// to be connected. A successful connection aborts the transition, and a failing one would leave
-    /// the clone without a promoted instance until its timeout.
-    fn defer_unconnected(&self, instances: &mut [RscIdx]) {
-        let cluster = &*self.cluster;
-        let is_promoted = |it: &RscIdx| cluster.state(*it, true) == Role::Promoted;
-        if cluster.verdict.is_planned && instances.iter().any(is_promoted) {
-            instances.sort_by_key(|instance| {
-                let node = cluster.location(*instance, LocationKind::Assigned);
-                node.is_some_and(|it| cluster[it].awaits_connection && !cluster.is_guest(it))
-                    && !is_promoted(instance)
-            });
-        }
     }
 
     /// Assigns the clones that must be promoted on a node before `clone` can be promoted there.

@@ -19,7 +19,7 @@ use crate::causes;
 use crate::common::nodes::parse_score_or_zero;
 use crate::common::resources::promotion_attr;
 use crate::common::resources::{
-    compatible_instance, is_known_in_clone, is_stuck_promoted, node_in_role,
+    compatible_instance, is_known_in_clone, is_left_surplus, is_stuck_promoted, node_in_role,
 };
 use crate::constraints::tickets::ticket_cause;
 use crate::constraints::{Colocation, ColocationIdx};
@@ -496,10 +496,6 @@ impl Assigner<'_> {
 /// Whether an instance counts for `promoted-max` whatever its score. [SCHED-49] That includes a
 /// surplus instance that is left running.
 fn keeps_promoted_role(cluster: &Cluster, instance: RscIdx) -> bool {
-    let resource = &cluster[instance];
     is_stuck_promoted(cluster, instance)
-        || cluster.verdict.is_planned
-            && resource.is(RscFlags::REMOVED)
-            && !resource.is(RscFlags::MANAGED)
-            && cluster.state(instance, true) == Role::Promoted
+        || is_left_surplus(cluster, instance) && cluster.state(instance, true) == Role::Promoted
 }

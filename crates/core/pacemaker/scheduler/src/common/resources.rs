@@ -212,6 +212,15 @@ pub(crate) fn is_blocked(cluster: &Cluster, rsc: RscIdx) -> bool {
     !cluster[rsc].is(RscFlags::MANAGED) && cluster[rsc].is(RscFlags::BLOCKED)
 }
 
+/// [SCHED-49] Whether an instance of a unique clone is beyond `clone-max`, and is left running,
+/// as with `stop-orphan-resources=false`.
+pub(crate) fn is_left_surplus(cluster: &Cluster, instance: RscIdx) -> bool {
+    cluster.verdict.is_planned
+        && cluster[instance].is(RscFlags::REMOVED)
+        && !cluster[instance].is(RscFlags::MANAGED)
+        && cluster[instance].parent.is_some_and(|it| cluster.is_unique_clone(it))
+}
+
 /// [CLAIM-17] Whether a cloned group has a member that may be promoted and cannot leave that role:
 /// it is blocked, or its demotion has failed and a later member blocks its stop.
 pub(crate) fn is_stuck_promoted(cluster: &Cluster, instance: RscIdx) -> bool {

@@ -156,15 +156,18 @@ impl Plan {
         }
     }
 
+    /// The nodes that can explain a placement. That a connection cannot run on a remote node does not.
+    fn explaining_nodes(&self, rsc: RscIdx) -> impl Iterator<Item = NodeIdx> {
+        let is_connection = self[rsc].is_remote_connection;
+        self.node_order.iter().copied().filter(move |it| !(is_connection && self[*it].is_remote()))
+    }
+
     fn explain_resource(&self, ledger: &ReasonLedger, rsc: RscIdx) -> ResourceReport {
         let resource = &self[rsc];
         let snapshot = ledger.last_snapshot(rsc);
         let name = |node: NodeIdx| Arc::clone(&self[node].name);
         let to = resource.assigned_node();
-        // That a connection cannot run on a remote node explains nothing.
-        let is_candidate =
-            |node: &NodeIdx| !(resource.is_remote_connection && self[*node].is_remote());
-        let nodes = self.node_order.iter().copied().filter(is_candidate);
+        let nodes = self.explaining_nodes(rsc);
         let nodes = nodes.filter_map(|node| self.explain_node(ledger, rsc, node));
         let is_primitive = resource.children.is_empty();
         let nodes: Vec<NodeReport> = nodes.collect();

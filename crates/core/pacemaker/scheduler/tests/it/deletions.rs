@@ -106,7 +106,7 @@ fn a_clone_that_has_become_unique_is_promoted_after_the_stop_of_its_former_promo
 
 /// [SCHED-49]
 #[test]
-fn a_surplus_instance_that_is_left_running_counts_for_promoted_max() {
+fn a_surplus_instance_that_is_left_running_counts_for_promoted_max_but_not_for_clone_max() {
     let unique = |id, task| entry(id, task, 0).replace("id=\"db\"", &format!("id='{id}'"));
     let actions = |last_action| {
         let meta = [("promotable", "true"), ("globally-unique", "true"), ("clone-max", "1")];
@@ -115,6 +115,7 @@ fn a_surplus_instance_that_is_left_running_counts_for_promoted_max() {
             .resource(&collective("clone", "dbs", &meta, &primitive("db", &[], "")))
             .history(0, unique("db:1", last_action))
             .history(1, unique("db:0", "start"))
+            .attribute(0, "master-db:1", "200")
             .attribute(1, "master-db:0", "100")
             .status(PLANNED)
             .actions()

@@ -38,4 +38,5 @@ mod settling;
 mod summaries;
 mod tags;
 mod tickets;
+mod unconnected;
 mod unfencing;

@@ -597,25 +597,3 @@ fn an_action_lists_the_instance_attributes_of_its_operation() {
         assert_eq!(plan.graph().synapses[0].actions[0].meta("op_parameters"), expected);
     }
 }
-
-/// [SCHED-145]
-#[test]
-fn a_switchover_to_a_remote_node_waits_for_its_connection() {
-    let far = "<node_state id='far' uname='far' remote_node='true' in_ccm='false'>\
-        <transient_attributes id='far'><instance_attributes id='far-status'><nvpair id='far-score' \
-        name='master-db' value='20'/></instance_attributes></transient_attributes></node_state>";
-    let meta = [("promotable", "true"), ("clone-max", "2")];
-    let demotes = |planner| {
-        without_probes(1)
-            .resource(FAR)
-            .resource(&collective("clone", "dbs", &meta, &primitive("db", &[], "")))
-            .constraint("<rsc_location id='l' rsc='dbs' role='Promoted' node='far' score='50'/>")
-            .ran(0, "db", "promote", 0)
-            .attribute(0, "master-db", "10")
-            .status(far)
-            .status(planner)
-            .actions()
-            .contains(&"db_demote_0 one".to_owned())
-    };
-    assert_eq!(["", PLANNED].map(demotes), [true, false]);
-}

@@ -45,6 +45,19 @@ impl Grouper {
         }
     }
 
+    /// An action begins on a member. If its fencing has failed, the DC no longer needs that, as
+    /// after the cleanup of a failed stop.
+    pub(super) fn on_node_used(&mut self, node: &str) {
+        let state = self.absent.get(node).and_then(|it| self.drafts[*it].fencing.get_mut(node));
+        if let Some(state) = state
+            && let FencingState::Failed(error) = state
+        {
+            *state = FencingState::GivenUp(std::mem::take(error));
+            self.absent.remove(node);
+            self.fencing_since.remove(node);
+        }
+    }
+
     pub(super) fn on_fencing_request(
         &mut self,
         entry: &Entry,

@@ -115,6 +115,7 @@ impl Grouper {
             Event::ActionStarted(action) => {
                 if !self.services.is_lost(&action.node) {
                     self.pending.insert((action.node.clone(), action.resource.clone()));
+                    self.on_node_used(&action.node);
                 }
                 self.services.on_action_started(now, action);
                 return self.assign_action(now, action);

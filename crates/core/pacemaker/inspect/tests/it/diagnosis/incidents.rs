@@ -401,6 +401,18 @@ fn an_isolated_node_knows_nothing_of_its_peer() {
 }
 
 #[test]
+fn a_joining_node_does_not_claim_that_there_is_no_dc() {
+    for (dc, expected) in [("1", "waiting to join the DC"), ("0", "or this node has yet to join")] {
+        let Staged(mut cib) = Staged::running(&primitive("web", ""), "");
+        let root = cib.root().id();
+        set(&mut cib, root, "dc-uuid", dc);
+        let warnings =
+            Diagnosis::new(&cib, options_for(&cib)).unwrap().with_joining(true).warnings();
+        assert!(matches!(&warnings[..], [only] if only.contains(expected)), "{warnings:?}");
+    }
+}
+
+#[test]
 fn problems_are_folded_by_their_root_cause() {
     let resources = group("") + &primitive("disk", "target-role=Stopped") + &primitive("fine", "");
     let text = Staged::running(&resources, "<rsc_order id='o' first='disk' then='g'/>").why("");

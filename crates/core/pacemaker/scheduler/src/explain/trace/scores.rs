@@ -26,7 +26,7 @@ impl<'a> Inquiry<'a> {
     pub(super) fn placement(&mut self, rsc: RscIdx) {
         let plan = self.plan;
         let (from, to) = (&plan[rsc].running_on, plan[rsc].assigned_node());
-        let mut nodes = plan.node_order.clone();
+        let mut nodes = Vec::from_iter(plan.explaining_nodes(rsc));
         let is_inside = plan.bundled_resource(rsc) == Some(plan.uber_parent(rsc));
         nodes.retain(|node| Some(*node) != to && plan.is_bundle_node(*node) == is_inside);
         let replicas =
