@@ -176,7 +176,9 @@ impl Orderer<'_> {
             for action in self.cluster.actions.latest_first() {
                 self.update_for_orderings(action);
             }
-            if unchanged.iter().any(|it| !self.cluster.actions[*it].is(ActionFlags::OPTIONAL)) {
+            if unchanged.iter().any(|it| !self.cluster.actions[*it].is(ActionFlags::OPTIONAL))
+                || self.recount_minimums()
+            {
                 continue;
             }
             if !require_promotions_after_restarts(self.cluster, self.orderings)
@@ -187,6 +189,18 @@ impl Orderer<'_> {
                 break;
             }
         }
+    }
+
+    /// [SCHED-20] Counts the runnable inputs for `clone-min` and `require-all=false` again, and returns
+    /// whether a minimum is no longer met. A group's action can become unrunnable while its flags are
+    /// only being read, and the actions after it are not evaluated then.
+    fn recount_minimums(&mut self) -> bool {
+        let met = ActionFlags::MIN_RUNNABLE | ActionFlags::RUNNABLE;
+        let is_met = |cluster: &Cluster, idx: ActionIdx| cluster.actions[idx].flags.contains(met);
+        let all = self.cluster.actions.latest_first().filter(|_| self.cluster.verdict.is_planned);
+        let counters = Vec::from_iter(all.filter(|it| is_met(self.cluster, *it)));
+        counters.iter().for_each(|it| self.update_for_orderings(*it));
+        counters.iter().any(|it| !is_met(self.cluster, *it))
     }
 
     /// Starts or stops the recording of changed actions, and drops the caches that rely on it.

@@ -360,3 +360,19 @@ fn a_one_way_order_after_an_unmanaged_resource_requires_no_stop() {
     let banned = small.constraint(&location("ip", "one", "-INFINITY"));
     assert!(!banned.actions().iter().any(|it| it.starts_with("ip_stop")));
 }
+
+/// [SCHED-20]
+#[test]
+fn a_cloned_group_that_one_minimum_blocks_does_not_meet_another() {
+    let members = primitive("fs", &[], "") + &primitive("app", &[], "");
+    let (minimum, promotable) = (("clone-min", "1"), ("promotable", "true"));
+    let small = TestCluster::of(2)
+        .resource(&collective("clone", "dbs", &[minimum, promotable], &primitive("db", &[], "")))
+        .resource(&collective("clone", "apps", &[minimum], &collective("group", "g", &[], &members)))
+        .resource(&collective("clone", "webs", &[promotable], &primitive("web", &[], "")))
+        .constraint("<rsc_order id='a' first='dbs' first-action='promote' then='apps' then-action='start'/>")
+        .constraint("<rsc_order id='b' first='apps' then='webs'/>");
+    let mut starts = small.status(PLANNED).actions();
+    starts.retain(|it| it.contains("_start_0 "));
+    assert_eq!(starts, ["db:0_start_0 one", "db:1_start_0 two"]);
+}
