@@ -201,8 +201,8 @@ impl Cluster {
             || self.found_stopped_after(rsc, node, entry, same_node)
     }
 
-    /// [MIGRATE-2] Whether the DC has had the target act no earlier than the source's recovery from a
-    /// failed `migrate_to`. That needs neither the clocks nor the transition of the migration.
+    /// [MIGRATE-2] Whether the DC has had the target act no earlier than the source's stop after a
+    /// `migrate_to`. That needs neither the clocks nor the transition of the migration.
     fn has_recovered_target(&self, rsc: &str, ends: &MigrationEnds, migrate_to: EntryId) -> bool {
         let entries = |node| self.histories.for_resource(node, rsc).flat_map(RscHistory::entries);
         let is_stop = |entry: &EntryId| self.histories[*entry].task == Some(Task::Stop);
@@ -237,7 +237,8 @@ impl Cluster {
             from_status = recorded.status.unwrap_or(from_status);
         }
         let target_newer =
-            self.changed_after_migration(&id, &migration_ends.target, Some(entry), migrate_from);
+            self.changed_after_migration(&id, &migration_ends.target, Some(entry), migrate_from)
+                || self.has_recovered_target(&id, &migration_ends, entry);
         if source_newer && target_newer {
             return;
         }
