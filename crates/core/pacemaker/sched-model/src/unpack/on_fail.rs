@@ -44,8 +44,10 @@ impl Cluster {
     /// The response to the failure of an operation that is no longer configured, if it forbids the
     /// default recovery.
     fn former_on_fail(&mut self, op: &RecordedOp) -> Option<OnFail> {
-        let successor = self.verdict.is_planned.then(|| self.successor_on_fail(op)).flatten();
-        let on_fail = successor.or_else(|| self.recorded_on_fail(op.rsc, op.entry));
+        let successors = self.successor_on_fails(op);
+        let recorded = self.recorded_on_fail(op.rsc, op.entry);
+        let is_kept = |it: &OnFail| successors.is_empty() || successors.contains(it);
+        let on_fail = recorded.filter(is_kept).or(successors.first().copied());
         on_fail.filter(|it| matches!(it, OnFail::Ignore | OnFail::Block))
     }
 
@@ -64,11 +66,11 @@ impl Cluster {
         }
     }
 
-    /// [SCHED-113] The `on-fail` of a monitor for the same role that has not run yet.
-    fn successor_on_fail(&mut self, op: &RecordedOp) -> Option<OnFail> {
+    /// [SCHED-113] The `on-fail` of each monitor for the same role that has not run yet.
+    fn successor_on_fails(&mut self, op: &RecordedOp) -> Vec<OnFail> {
         let RecordedOp { rsc, node, .. } = *op;
-        if op.interval_ms == 0 || op.expected == ocf::NOT_RUNNING {
-            return None;
+        if !self.verdict.is_planned || op.interval_ms == 0 || op.expected == ocf::NOT_RUNNING {
+            return Vec::new();
         }
         let def = Arc::clone(&self[rsc].def);
         let name = self[rsc].history_name.as_deref().unwrap_or(&self[rsc].id);
@@ -77,7 +79,7 @@ impl Cluster {
             let mut entries = histories.flat_map(RscHistory::entries).map(|it| &self.histories[it]);
             entries.any(|it| it.interval_ms == config.interval_ms && !it.is_pending())
         };
-        let successor = def.ops.iter().find(|config| {
+        let successors = Vec::from_iter(def.ops.iter().filter(|config| {
             let role = Role::parse(config.role.as_deref());
             config.enabled
                 && config.name.as_ref() == Some(&op.task)
@@ -85,9 +87,12 @@ impl Cluster {
                 && role != Role::Stopped
                 && (role == Role::Promoted) == (op.expected == ocf::PROMOTED)
                 && !has_run(config)
-        })?;
-        let meta = self.op_meta(rsc, Some(node), &op.task, successor.interval_ms, Some(successor));
-        let configured = crate::attributes::get_attr(&meta, "on-fail");
-        Some(self.parse_on_fail(rsc, &op.task, successor.interval_ms, configured))
+        }));
+        let on_fail = |config: &OpConfig| {
+            let meta = self.op_meta(rsc, Some(node), &op.task, config.interval_ms, Some(config));
+            let configured = crate::attributes::get_attr(&meta, "on-fail");
+            self.parse_on_fail(rsc, &op.task, config.interval_ms, configured)
+        };
+        successors.into_iter().map(on_fail).collect()
     }
 }

@@ -18,6 +18,7 @@ fn the_guarantees_hold_after_failures() {
         (24187, "[CTRL-91] a new DC sees the failure on a node whose clock is ahead"),
         (27887, "[SCHED-53] an overdue failure's stop waits indirectly for a blocked one"),
         (36656, "[SCHED-39] the dependents of a promotion take its prerequisite's capacity"),
+        (38067, "[SCHED-113] two monitors get new intervals after the ignored failure of one"),
     ] {
         let case = draw::failures_case(seed, draw::node_count(seed));
         assert_eq!(verdict(&case, &case.config), None, "{situation}");
