@@ -332,7 +332,10 @@ impl ConfigChecker<'_> {
 
     fn force_restart(&mut self, rsc: RscIdx, task: &Task, interval_ms: u32, node: NodeIdx) {
         let key = op_key(&self.cluster[rsc].id, task, interval_ms);
-        let action = self.cluster.rsc_action(rsc, &key, task.clone(), None, false);
+        // [SCHED-146] A required start would make the actions after it required, although it cannot run.
+        let is_optional =
+            self.cluster.verdict.is_planned && !self.cluster[rsc].is(RscFlags::MANAGED);
+        let action = self.cluster.rsc_action(rsc, &key, task.clone(), None, is_optional);
         self.cluster.actions[action].set_reason(Some("resource definition change"), true);
         self.cluster.trigger_unfencing(Some(rsc), Some(node), "Device parameters changed", None);
         self.cluster[rsc].flags.insert(RscFlags::REDEFINED);

@@ -25,6 +25,7 @@ fn the_guarantees_hold_for_constraints_with_roles() {
         ),
         (33_092, "[CLAIM-6] a new DC finds a pending stop beside an earlier failure"),
         (594_789_096_932, "[MIGRATE-5] a promotion is ordered after an instance that migrates"),
+        (43_194, "[SCHED-146] the parameters of a blocked prerequisite of a promotion change"),
     ] {
         let case = draw::constraints_case(seed, draw::node_count(seed));
         assert_eq!(verdict(&case, &case.config), None, "{situation}");
