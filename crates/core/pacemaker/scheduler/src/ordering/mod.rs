@@ -32,7 +32,7 @@ mod update;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use sched_model::{ActionFlags, ActionIdx, Cluster, OrderingFlags, RscIdx};
+use sched_model::{ActionFlags, ActionIdx, Cluster, OrderingFlags, ResourceKind, RscIdx};
 
 use self::blocked::{BlockingSearch, block_promoted_bundles};
 use self::claims::order_after_claim_probes;
@@ -63,6 +63,9 @@ use crate::actions::fallback_ops::FallbackOps;
 use crate::common::graph_filter::belongs_in_graph;
 use crate::constraints::{Colocations, Constraints, Orderings};
 use crate::exclusions::BlockedAssignment;
+
+/// The flags that the action of a group, clone or bundle takes from its members.
+const DERIVED: ActionFlags = ActionFlags::OPTIONAL.union(ActionFlags::RUNNABLE);
 
 /// Which of the two actions of an edge have changed.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -173,12 +176,8 @@ impl Orderer<'_> {
     fn evaluate_orders(&mut self) {
         loop {
             let unchanged = optional_instance_starts(self.cluster);
-            for action in self.cluster.actions.latest_first() {
-                self.update_for_orderings(action);
-            }
-            if unchanged.iter().any(|it| !self.cluster.actions[*it].is(ActionFlags::OPTIONAL))
-                || self.recount_minimums()
-            {
+            self.evaluate_all();
+            if unchanged.iter().any(|it| !self.cluster.actions[*it].is(ActionFlags::OPTIONAL)) {
                 continue;
             }
             if !require_promotions_after_restarts(self.cluster, self.orderings)
@@ -191,16 +190,35 @@ impl Orderer<'_> {
         }
     }
 
-    /// [SCHED-20] Counts the runnable inputs for `clone-min` and `require-all=false` again, and returns
-    /// whether a minimum is no longer met. A group's action can become unrunnable while its flags are
-    /// only being read, and the actions after it are not evaluated then.
-    fn recount_minimums(&mut self) -> bool {
-        let met = ActionFlags::MIN_RUNNABLE | ActionFlags::RUNNABLE;
-        let is_met = |cluster: &Cluster, idx: ActionIdx| cluster.actions[idx].flags.contains(met);
-        let all = self.cluster.actions.latest_first().filter(|_| self.cluster.verdict.is_planned);
-        let counters = Vec::from_iter(all.filter(|it| is_met(self.cluster, *it)));
-        counters.iter().for_each(|it| self.update_for_orderings(*it));
-        counters.iter().any(|it| !is_met(self.cluster, *it))
+    /// Evaluates every action, and whatever follows from the changes.
+    fn evaluate_all(&mut self) {
+        let mut derived = self.derived_flags();
+        for action in self.cluster.actions.latest_first() {
+            self.update_for_orderings(action);
+        }
+        // [SCHED-20] The action of a group, clone or bundle takes its members' flags whenever it is
+        // read. The actions after it may have been evaluated before that.
+        let mut is_outdated = true;
+        while std::mem::take(&mut is_outdated) {
+            for (action, flags) in &mut derived {
+                let current = self.cluster.actions[*action].flags & DERIVED;
+                if std::mem::replace(flags, current) != current {
+                    self.update_all_after(*action);
+                    is_outdated = true;
+                }
+            }
+        }
+    }
+
+    /// The actions of groups, clones and bundles in an input from the planner, with their flags.
+    fn derived_flags(&self) -> Vec<(ActionIdx, ActionFlags)> {
+        let cluster = &*self.cluster;
+        let is_derived = |action: &ActionIdx| {
+            let kind = cluster.actions[*action].rsc.map(|rsc| cluster[rsc].kind());
+            cluster.verdict.is_planned && kind.is_some_and(|it| it != ResourceKind::Primitive)
+        };
+        let actions = cluster.actions.latest_first().filter(is_derived);
+        actions.map(|action| (action, cluster.actions[action].flags & DERIVED)).collect()
     }
 
     /// Starts or stops the recording of changed actions, and drops the caches that rely on it.
