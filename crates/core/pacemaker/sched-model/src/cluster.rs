@@ -184,6 +184,11 @@ impl Cluster {
         by_id.or_else(|| name.and_then(|name| self.node_named(name)))
     }
 
+    /// The element of a node in the status section.
+    pub fn node_state(&self, node: NodeIdx) -> Option<cib_status::NodeState<'_>> {
+        cib_status::nodes(self.document.root()).find(|state| state.id() == &*self[node].id)
+    }
+
     /// The container resource of a guest node or bundle node.
     pub fn guest_container(&self, node: NodeIdx) -> Option<RscIdx> {
         if self[node].kind != NodeKind::Remote {

@@ -343,8 +343,7 @@ pub(crate) fn unavailable(cluster: &Cluster, node: NodeIdx) -> Cause {
         };
         (state, details.connection.and_then(|it| unmanaged(cluster, it).remedy))
     } else if details.maintenance {
-        let mut states = cib_status::nodes(cluster.document.root());
-        let is_transient = states.find(|it| *it.id() == *details.id).is_some_and(|state| {
+        let is_transient = cluster.node_state(node).is_some_and(|state| {
             state
                 .0
                 .descendants()
@@ -511,8 +510,7 @@ pub(crate) fn from_hold(cluster: &Cluster, hold: &Hold) -> Cause {
 fn pending_state(cluster: &Cluster, node: NodeIdx) -> (&'static str, Option<String>) {
     const JOINING: &str = "still joining the cluster";
     let (details, name) = (&cluster[node], &cluster[node].name);
-    let mut states = cib_status::cluster_nodes(cluster.document.root());
-    if states.any(|it| it.id() == &*details.id && it.has_controller()) {
+    if cluster.node_state(node).is_some_and(|state| state.has_controller()) {
         return (JOINING, Some(format!("Wait for {name} to join, or else read its log.")));
     }
     let state =

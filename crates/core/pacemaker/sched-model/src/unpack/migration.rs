@@ -203,7 +203,12 @@ impl Cluster {
 
     /// [MIGRATE-2] Whether the DC has had the target act no earlier than the source's stop after a
     /// `migrate_to`. That needs neither the clocks nor the transition of the migration.
-    fn has_recovered_target(&self, rsc: &str, ends: &MigrationEnds, migrate_to: EntryId) -> bool {
+    fn has_target_acted_since_stop(
+        &self,
+        rsc: &str,
+        ends: &MigrationEnds,
+        migrate_to: EntryId,
+    ) -> bool {
         let entries = |node| self.histories.for_resource(node, rsc).flat_map(RscHistory::entries);
         let is_stop = |entry: &EntryId| self.histories[*entry].task == Some(Task::Stop);
         let mut stops = entries(&ends.source).filter(is_stop);
@@ -238,7 +243,7 @@ impl Cluster {
         }
         let target_newer =
             self.changed_after_migration(&id, &migration_ends.target, Some(entry), migrate_from)
-                || self.has_recovered_target(&id, &migration_ends, entry);
+                || self.has_target_acted_since_stop(&id, &migration_ends, entry);
         if source_newer && target_newer {
             return;
         }
@@ -327,7 +332,7 @@ impl Cluster {
         let from = self.if_succeeded(self.find_migrate_from(&id, &migration_ends));
         if !self.is_unknown_on(&id, &migration_ends.target)
             && !self.changed_after_migration(&id, &migration_ends.target, Some(entry), from)
-            && !self.has_recovered_target(&id, &migration_ends, entry)
+            && !self.has_target_acted_since_stop(&id, &migration_ends, entry)
         {
             let target = self.node_named(&migration_ends.target);
             if let Some(target) = target.filter(|target| self.is_reachable_end(*target)) {

@@ -29,6 +29,9 @@ impl Plan {
             if let Some(promote) = self.unrunnable(rsc, &Task::Promote) {
                 return Some(("cannot be promoted", self.blocker(rsc, promote)));
             }
+            if !is_promoted && !self.quorate && self.required(rsc, &Task::Promote).is_none() {
+                return Some(("cannot be promoted", causes::no_quorum()));
+            }
             let kept = self.withheld_switchover(rsc).or_else(|| self.awaited_score(rsc));
             if let Some(cause) = kept.filter(|_| is_promoted) {
                 return Some(("will stay promoted", cause));

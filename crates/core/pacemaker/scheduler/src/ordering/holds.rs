@@ -59,8 +59,7 @@ pub(super) fn name_missing_probes(cluster: &mut Cluster, held_actions: &mut Held
         let probed = cluster.actions.latest_first().filter(is_missing);
         let probed = probed.filter_map(|idx| cluster.actions[idx].rsc);
         let probed = Selection::Only(probed.map(|it| cluster[it].def.id.to_string()).collect());
-        let mut states = cib_status::nodes(cluster.document.root());
-        let Some(state) = states.find(|it| it.id() == &*cluster[node].id) else { continue };
+        let Some(state) = cluster.node_state(node) else { continue };
         let hold = Hold::for_unknown_member(Held::Start, probed, state);
         let is_held = |idx: &ActionIdx| {
             let action = &cluster.actions[*idx];

@@ -415,3 +415,13 @@ fn an_owed_post_stop_names_the_unique_instances_that_one_transition_has_stopped(
         actions.find(|it| it.header.key.ends_with("db:0_post_notify_stop_0")).unwrap();
     assert_eq!(notification.meta("notify_stop_resource").map(str::trim), Some("db:1 db:2"));
 }
+
+#[test]
+fn a_node_that_rejoins_after_its_fencing_is_not_said_to_run_anything() {
+    let joining = "in_ccm='true' crmd='online' join='down' expected='down'";
+    let small = TestCluster::of(2).fencing().primitive("db", &[], "").state(1, joining);
+    let small = small.resource("<primitive id='power' class='stonith' type='fence_x'/>");
+    let lines = crate::summaries::text(&small.status("<planner/>"), "db").concat();
+    assert!(lines.contains("it must be probed on two, which is joining the cluster"), "{lines}");
+    assert!(!lines.contains("may be running"), "{lines}");
+}

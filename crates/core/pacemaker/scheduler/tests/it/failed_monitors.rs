@@ -1,8 +1,8 @@
 //! Failures of monitors that have healed, or that are no longer configured.
 
-use crate::cluster::{TestCluster, entry};
+use crate::cluster::{TestCluster, entry, primitive};
 use crate::guests::with_fencing;
-use crate::planned::{PLANNED, without_probes};
+use crate::planned::{PLANNED, collective, without_probes};
 use crate::roles::does;
 
 /// `db` has started, and its monitor with an interval of 10 s has found it stopped.
@@ -124,4 +124,36 @@ fn an_earlier_success_of_a_second_monitor_does_not_hide_that_an_unmanaged_servic
         let plan = small.status(PLANNED).plan();
         assert_eq!(!plan[plan.find("db").unwrap()].running_on.is_empty(), is_running, "{time}");
     }
+}
+
+/// [SCHED-113]
+#[test]
+fn the_recorded_policy_selects_among_several_successors() {
+    let monitors = monitor("20s", "restart") + &monitor("30s", "ignore").replace("'m'", "'m2'");
+    for (policy, restarts) in [("9:ignore", false), ("9:block", true)] {
+        let small = without_probes(1)
+            .primitive("db", &[], &format!("<operations>{monitors}</operations>"))
+            .history(0, failed_with("monitor", 10_000, policy));
+        assert_eq!(does(&small.status(PLANNED), "db_stop"), restarts, "{policy}");
+    }
+}
+
+/// [SCHED-146]
+#[test]
+fn the_new_parameters_of_a_blocked_instance_repeat_no_promotion_of_a_dependent() {
+    let db = primitive("db", &[], &format!("<operations>{}</operations>", monitor("10s", "block")));
+    let blocked = failed_with("monitor", 10_000, "9:block").replace("f2317cad", "00000000");
+    let promotes = |planner| {
+        let small = without_probes(2)
+            .resource(&collective("clone", "dbs", &[], &db))
+            .resource(&collective("clone", "apps", &[("promotable", "true")], &primitive("app", &[], "")))
+            .constraint("<rsc_order id='o' first='dbs' first-action='start' then='apps' then-action='promote'/>")
+            .attribute(0, "master-app", "5")
+            .ran(0, "db", "start", 0)
+            .ran(0, "app", "promote", 0)
+            .ran(1, "app", "start", 0)
+            .history(1, blocked.clone());
+        does(&small.status(planner), "app_promote")
+    };
+    assert_eq!(["", PLANNED].map(promotes), [true, false]);
 }

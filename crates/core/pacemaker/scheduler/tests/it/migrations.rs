@@ -310,7 +310,8 @@ fn no_end_of_a_failed_migration_is_the_expected_instance() {
     assert_eq!([is_started(""), is_started(PLANNED)], [false, true]);
 }
 
-/// [MIGRATE-2] The clock of the target is behind, and the migration has no transition.
+/// [MIGRATE-2] The clock of the target is behind. The migration has failed and has no transition,
+/// or an earlier DC has requested it.
 #[test]
 fn a_target_that_has_stopped_after_the_recovery_of_the_source_is_not_active() {
     let op = |task: &str, call: u32, rc: u32, transition: i32, time: u32| {
@@ -323,17 +324,17 @@ fn a_target_that_has_stopped_after_the_recovery_of_the_source_is_not_active() {
         )
     };
     let history = |ops| format!("<lrm_resource id='vm' class='lsb' type='vm'>{ops}</lrm_resource>");
-    for (transition, is_active) in [(2, true), (3, false), (4, false)] {
-        let small = cluster(2)
-            .primitive("vm", &[MIGRATABLE], "")
-            .history(0, history(op("migrate_to", 1, 1, -1, 90) + &op("stop", 2, 0, 3, 91)))
-            .history(1, history(op("stop", 7, 0, transition, 50)));
-        let plan = small.status(PLANNED).plan();
-        assert_eq!(
-            !plan[plan.find("vm").unwrap()].running_on.is_empty(),
-            is_active,
-            "{transition}"
-        );
+    let of_earlier_dc = op("migrate_to", 1, 0, 9, 90).replace("0f0f0f0f", "1e1e1e1e");
+    for migrate_to in [op("migrate_to", 1, 1, -1, 90), of_earlier_dc] {
+        for (transition, is_active) in [(2, true), (3, false), (4, false)] {
+            let small = cluster(2)
+                .primitive("vm", &[MIGRATABLE], "")
+                .history(0, history(migrate_to.clone() + &op("stop", 2, 0, 3, 91)))
+                .history(1, history(op("stop", 7, 0, transition, 50)));
+            let plan = small.status(PLANNED).plan();
+            let nodes = &plan[plan.find("vm").unwrap()].running_on;
+            assert_eq!(!nodes.is_empty(), is_active, "{transition} {migrate_to}");
+        }
     }
 }
 

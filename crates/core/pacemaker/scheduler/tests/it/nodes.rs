@@ -89,3 +89,15 @@ fn a_template_of_a_connection_is_no_node() {
     let template = "<template id='t' class='ocf' provider='pacemaker' type='remote'/>";
     assert!(TestCluster::of(1).resource(template).plan().cluster().node_named("t").is_none());
 }
+
+#[test]
+fn the_next_step_for_a_pending_node_depends_on_its_controller() {
+    for (state, step) in [
+        ("in_ccm='true' crmd='online' join='down'", "Wait for two to join"),
+        ("in_ccm='true' crmd='offline' join='down'", "Make sure that Pacemaker runs on two"),
+    ] {
+        let plan = TestCluster::of(2).fencing().state(1, state).plan();
+        let cause = plan.unavailability(plan.node_named("two").unwrap()).unwrap();
+        assert!(cause.remedy.as_ref().unwrap().starts_with(step), "{cause:?}");
+    }
+}

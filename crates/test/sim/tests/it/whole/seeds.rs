@@ -88,14 +88,27 @@ fn incidents_on_remote_nodes_get_true_reports() {
 /// [SCHED-19] A deleted clone loses quorum with its promoted node. [SCHED-39] A move deletes the
 /// promotion scores on which it depends. [REM-38] A remote node in standby is lost with its host.
 /// [LRM-22] The demotion of a dead instance has `on-fail=ignore`. [SCHED-49] The removal
-/// of a node leaves a promoted instance beyond `clone-max`. [MIGRATE-2] A new DC stops both ends
-/// of a migration, and their clocks differ.
+/// of a node leaves a promoted instance beyond `clone-max`.
 #[test]
 fn rare_clusters_come_to_rest_in_time() {
-    for seed in [386_112, 387_239, 375_020, 402_066, 403_115, 408_444] {
+    for seed in [386_112, 387_239, 375_020, 402_066, 403_115] {
         let summary = campaign(&Generated::Random, seed, CampaignExtent::Seeds(1), None, |_| {});
         assert_eq!(summary.failed, []);
     }
+}
+
+/// [MIGRATE-2] A new DC stops both ends of a migration, and their clocks differ.
+#[test]
+fn a_stopped_migration_is_not_shown_as_active() {
+    let summary = campaign(&Generated::Random, 408_444, CampaignExtent::Seeds(1), None, |_| {});
+    assert_eq!(summary.failed, []);
+}
+
+/// Without quorum, an instance's stop is ordered after a stop on a lost remote node.
+#[test]
+fn no_promotion_is_announced_for_an_instance_that_cannot_stop() {
+    let summary = campaign(&Generated::Random, 409_946, CampaignExtent::Seeds(1), None, |_| {});
+    assert_eq!(summary.failed, []);
 }
 
 /// [PLAN-2] Both cluster nodes are fenced after the ban of a service that runs on a remote node.
