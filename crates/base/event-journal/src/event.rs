@@ -8,6 +8,9 @@ use pcmk_types::{ExecStatus, Task};
 use sansio::edge::Output;
 use serde::{Deserialize, Serialize};
 
+/// The description of [`Event::StatusChanged`] for a change of any ticket.
+pub const TICKET_CHANGE: &str = "Ticket change";
+
 /// Something that a daemon has seen or done. A node is always given by its name.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]

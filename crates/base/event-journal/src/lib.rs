@@ -12,7 +12,7 @@ mod text;
 
 pub use event::{
     Action, ActionResult, Decision, Event, Fencing, NodeServices, PlannedChange, RingChange,
-    RingMember,
+    RingMember, TICKET_CHANGE,
 };
 pub use format::{Contents, FILE_SUFFIX, Record, frame, read};
 pub use text::{last_lines, single_line};

@@ -58,8 +58,10 @@ pub(crate) fn run(args: &Args) -> Result<ExitCode, InspectError> {
     let unpack_options =
         cib::unpack_options(cib.as_ref().filter(|_| !is_live).and_then(cib::execution_date));
     let matches = pcmk_daemon::patterns::matches;
-    let mut report =
-        Evidence { cib, unpack_options, matches, nodes, is_live, unanswered, metadata }.check()?;
+    let is_joining = is_live && super::controller::is_joining();
+    let evidence =
+        Evidence { cib, unpack_options, matches, nodes, is_live, is_joining, unanswered, metadata };
+    let mut report = evidence.check()?;
     if is_remote_node {
         let reason = "this is a remote node, so run the check on a cluster node too";
         report.not_checked.push(format!("{}: {reason}", peers::OTHER_NODES));
@@ -125,6 +127,7 @@ impl LocalChecker {
             matches: pcmk_daemon::patterns::matches,
             nodes: [(name.unwrap_or("localhost").to_owned(), facts)].into(),
             is_live: true,
+            is_joining: false,
             unanswered: BTreeMap::new(),
             metadata: self.metadata.clone(),
         };

@@ -120,6 +120,7 @@ fn evidence(nodes: BTreeMap<String, NodeFacts>, time: Option<i64>) -> Evidence {
         matches: pcmk_daemon::patterns::matches,
         nodes,
         is_live: false,
+        is_joining: false,
         unanswered: BTreeMap::new(),
         metadata: BTreeMap::new(),
     }

@@ -105,6 +105,7 @@ fn node_facts(bytes: &[u8]) -> bool {
         matches: |_, _| None,
         nodes: ["n1", "n2"].map(str::to_owned).into_iter().zip(answers).collect(),
         is_live: true,
+        is_joining: false,
         unanswered: BTreeMap::new(),
         metadata: BTreeMap::new(),
     };

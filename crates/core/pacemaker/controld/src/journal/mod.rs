@@ -4,7 +4,7 @@ mod services;
 
 use std::fmt::Display;
 
-use event_journal::{Event, single_line};
+use event_journal::{Event, TICKET_CHANGE, single_line};
 use sansio::edge::Level;
 
 use crate::dc::cib_diff::{Change, ChangeKind};
@@ -57,7 +57,7 @@ fn describe_status_change(change: &Change<'_>, nodes: &Nodes) -> Option<String> 
         })
     };
     let text = match change.kind() {
-        ChangeKind::Tickets => "Ticket change".to_owned(),
+        ChangeKind::Tickets => TICKET_CHANGE.to_owned(),
         ChangeKind::HistoryDeleted => {
             format!("History of {} deleted on {}", change.resource_id()?, on()?)
         }

@@ -5,6 +5,7 @@
 mod acknowledge;
 mod constraints;
 mod corosync;
+mod corosync_differences;
 mod dependencies;
 mod failover_time;
 mod failures;
@@ -65,6 +66,8 @@ pub struct Evidence {
     pub nodes: BTreeMap<String, NodeFacts>,
     /// Whether the facts come from running nodes.
     pub is_live: bool,
+    /// Whether the local controller is waiting to join the DC.
+    pub is_joining: bool,
     /// The nodes that did not answer, with the reasons.
     pub unanswered: BTreeMap<String, String>,
     /// The metadata of the local agents, by [`agent_name`].

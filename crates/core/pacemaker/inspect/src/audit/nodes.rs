@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use pcmk_types::interval::readable_interval;
 
 use crate::audit::report::{CLUSTER, list};
-use crate::audit::{Evidence, NodeFacts, Report, corosync};
+use crate::audit::{Evidence, NodeFacts, Report, corosync, corosync_differences};
 
 const SKEW_MAX_MS: u64 = 1000;
 const USED_MAX_PERCENT: u64 = 90;
@@ -21,6 +21,7 @@ pub(crate) fn check(evidence: &Evidence, report: &mut Report) {
             "Run the check again when the node can answer.",
         );
     }
+    corosync_differences::check(evidence, report);
     compare_files(evidence, report);
     for (node, facts) in &evidence.nodes {
         check_machine(node, facts, report);
@@ -60,30 +61,6 @@ pub(crate) fn check(evidence: &Evidence, report: &mut Report) {
 
 fn compare_files(evidence: &Evidence, report: &mut Report) {
     let all = || evidence.nodes.values();
-    let keys: BTreeSet<&String> =
-        all().flat_map(|facts| &facts.corosync).flat_map(|conf| conf.settings.keys()).collect();
-    // A bind address may be the node's own.
-    for key in keys.into_iter().filter(|key| !key.ends_with(".bindnetaddr")) {
-        let groups = group_by(evidence, |facts| Some(facts.corosync.as_ref()?.settings.get(key)));
-        let values: Vec<String> = groups
-            .iter()
-            .map(|(value, nodes)| {
-                format!("{} on {}", value.map_or("not set", String::as_str), list(nodes))
-            })
-            .collect();
-        if values.len() > 1 {
-            let add = if key.starts_with("logging.") { Report::warn } else { Report::error };
-            let message =
-                format!("corosync.conf differs between the nodes: {key} is {}.", values.join("; "));
-            add(
-                report,
-                "corosync-conf-differs",
-                key,
-                message,
-                "Copy the correct file to all nodes, then run `corosync-cfgtool -R`.",
-            );
-        }
-    }
     for key in all().flat_map(|facts| facts.keys.keys()).collect::<BTreeSet<_>>() {
         if let Some(versions) = versions(&group_by(evidence, |facts| Some(facts.keys.get(key)))) {
             report.error(

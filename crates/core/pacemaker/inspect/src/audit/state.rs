@@ -69,6 +69,13 @@ fn check_nodes(evidence: &Evidence, plan: &Plan, report: &mut Report) {
             "The cluster has no DC.".into(),
             "Wait for the election, and read pacemaker.log if it does not end.",
         );
+    } else if evidence.is_joining {
+        report.error(
+            "no-dc",
+            CLUSTER,
+            "This node is waiting to join the DC, so its CIB may be outdated.".into(),
+            "Run the check again, or on another node.",
+        );
     }
     for name in plan.nodes.iter().filter(|node| node.unclean).map(|node| &node.name) {
         report.error(

@@ -15,17 +15,21 @@ fn check(cib: &str, facts: [NodeFacts; 2]) -> (String, String) {
     check_document(as_started(&Document::parse(cib.as_bytes()).unwrap()), facts)
 }
 
-fn check_document(cib: Option<Document>, [n1, n2]: [NodeFacts; 2]) -> (String, String) {
-    let evidence = Evidence {
+fn evidence(cib: Option<Document>, [n1, n2]: [NodeFacts; 2]) -> Evidence {
+    Evidence {
         cib,
         unpack_options: UnpackOptions { now: 1_772_373_930, ..UnpackOptions::default() },
         matches: |_, _| None,
         nodes: [("n1".into(), n1), ("n2".into(), n2)].into(),
         is_live: true,
+        is_joining: false,
         unanswered: BTreeMap::new(),
         metadata: BTreeMap::new(),
-    };
-    let report = evidence.check().unwrap();
+    }
+}
+
+fn check_document(cib: Option<Document>, facts: [NodeFacts; 2]) -> (String, String) {
+    let report = evidence(cib, facts).check().unwrap();
     let found = report.findings.iter().map(|it| format!("{}:{}", it.code, it.subject));
     (found.collect::<Vec<_>>().join(" "), report.not_checked.join("\n"))
 }
@@ -235,4 +239,13 @@ fn an_ignored_failure_is_reported_where_it_can_double_a_service() {
     let ignored =
         Vec::from_iter(found.split(' ').filter_map(|it| it.strip_prefix("ignored-failure:")));
     assert_eq!(ignored, ["promotable", "single"]);
+}
+
+#[test]
+fn a_node_that_waits_to_join_does_not_report_a_healthy_cluster() {
+    let cib = as_started(&Document::parse(CIB.as_bytes()).unwrap());
+    let evidence = Evidence { is_joining: true, ..evidence(cib, Default::default()) };
+    let findings = evidence.check().unwrap().findings;
+    assert_eq!(Vec::from_iter(findings.iter().map(|it| it.code)), ["no-dc"]);
+    assert!(findings[0].message.contains("waiting to join"), "{findings:?}");
 }

@@ -493,6 +493,7 @@ mod tests {
             matches: |_, _| None,
             nodes: BTreeMap::new(),
             is_live: false,
+            is_joining: false,
             unanswered: BTreeMap::new(),
             metadata: BTreeMap::new(),
         };

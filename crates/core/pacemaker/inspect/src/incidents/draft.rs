@@ -3,6 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{Index, IndexMut};
 
+use event_journal::TICKET_CHANGE;
+
 use super::cause::Cause;
 
 /// The time within which the DC begins to react to a cause.
@@ -158,6 +160,7 @@ impl Drafts {
             // A respawned daemon rarely makes the DC stop anything.
             Cause::DaemonFailed { .. } => 4,
             Cause::ConfigChanged { .. } => 5,
+            Cause::StatusChanged { description } if description == TICKET_CHANGE => 5,
             Cause::NodeJoined { .. } => 3,
             // An agent changes its promotion score in an action that another change has caused.
             Cause::StatusChanged { description } if description.contains(": master-") => 1,

@@ -46,6 +46,7 @@ pub(in super::super) fn collect(
             .map(|it| (config.nodes[&it].name.clone(), facts(it)))
             .collect(),
         is_live: false,
+        is_joining: false,
         unanswered: BTreeMap::new(),
         metadata: BTreeMap::new(),
     })
