@@ -7,9 +7,17 @@ use std::process::Command;
 use compare::based::ScratchDir;
 
 /// A stand-in for every program that `cibsecret` runs. It records each call. As `crm_resource`, it
-/// keeps one parameter in a file.
+/// keeps one parameter in a file. With `/tmp/remote`, ssh and scp work on a directory for each node.
 const FAKE: &str = r#"#!/bin/bash
 name=${0##*/}
+case $* in *--query-xml) printf 'db\nResource XML:\n<%s id="db">\n' "$(cat /tmp/kind 2>/dev/null)"; exit ;; esac
+on() { echo "$2" | sed "s|/pacemaker/lrm|/pacemaker/$1|g"; }
+[ -e /tmp/remote ] && case $name in
+ssh) [ ! -e "/tmp/fails-ssh-$3" ] && sh -c "$(on "$3" "${*:5}")"; exit ;;
+scp)
+    to=${!#}
+    [ ! -e "/tmp/fails-scp-${to%:*}" ] && cp -pr "${@:4:$#-4}" "$(on "${to%:*}" "${to#*:}")"; exit ;;
+esac
 { printf '%s' "$name"; printf ' [%s]' "$@"; echo; } >>/tmp/calls
 case $name in
 crm_node) [ -e /tmp/no-cluster ] && exit 102; echo n1 ;;
@@ -27,7 +35,7 @@ esac
 "#;
 
 /// Shell commands that run in order. After a leading `@`, the output is not compared, because
-/// Systole's usage text is different.
+/// Systole's usage text is different, or it also names the nodes that it could not update.
 const LINES: &[&str] = &[
     "@cibsecret",
     "@cibsecret --help",
@@ -89,8 +97,8 @@ const LINES: &[&str] = &[
     "cibsecret -C delete db passwd",
     "cibsecret sync",
     "touch /tmp/unreachable",
-    "cibsecret set db passwd fifth",
-    "cibsecret sync",
+    "@cibsecret set db passwd fifth",
+    "@cibsecret sync",
     "rm /tmp/unreachable",
     "touch /tmp/no-resource",
     "cibsecret set db passwd sixth",
@@ -131,8 +139,13 @@ fn script(lines: &[&str]) -> String {
         let shown = line.replace('\'', "\"");
         // These commands make the same calls as Debian's script, but change the CIB first.
         let removes = line.contains(" unstash ") || line.contains(" delete ");
-        let list_calls = if removes { "sort" } else { "cat" };
-        text.push_str(&format!("echo '> {shown}'\n{line}{quiet}\nshow $? {list_calls}\n"));
+        // Systole's sync replaces a node's secrets only after it has copied them.
+        let list_calls = match line.ends_with(" sync") {
+            true => "grep -v -e ^ssh -e ^scp",
+            false if removes => "sort",
+            false => "cat",
+        };
+        text.push_str(&format!("echo '> {shown}'\n{line}{quiet}\nshow $? '{list_calls}'\n"));
     }
     text
 }
@@ -288,4 +301,46 @@ fn xml_results_have_the_exit_statuses_of_pacemaker_3() {
         assert!(last.contains(&format!("<status code=\"{code}\"")), "{last}");
         assert!(last.contains(&format!("</pacemaker-result>\nends with {code}\n")), "{last}");
     }
+}
+
+/// Stores a secret on three nodes, changes it only on this one, and syncs after `fault`.
+fn after_sync(fault: &str) -> String {
+    after_set(&[
+        "printf 'n1\\nn2\\nn3\\n' >/tmp/nodes; touch /tmp/remote",
+        "cibsecret sync",
+        "touch /tmp/down-n2 /tmp/down-n3; cibsecret set db passwd new; rm /tmp/down-*",
+        fault,
+        "cibsecret sync",
+    ])
+}
+
+#[test]
+fn a_sync_leaves_every_node_with_its_old_secrets_or_the_new_ones() {
+    for (fault, status, on_n2, on_n3) in [
+        ("true", 0, "new", "new"),
+        ("touch /tmp/fails-ssh-n2", 1, "geheim", "new"),
+        ("touch /tmp/fails-scp-n2", 1, "geheim", "new"),
+        ("rm -r /var/lib/pacemaker/lrm", 105, "geheim", "geheim"),
+    ] {
+        let last = after_sync(fault);
+        assert!(last.contains(&format!("ends with {status}\n")), "{fault}: {last}");
+        assert!(last.contains(&format!("/n2/secrets/db/passwd:{on_n2}\n")), "{fault}: {last}");
+        assert!(last.contains(&format!("/n3/secrets/db/passwd:{on_n3}\n")), "{fault}: {last}");
+        assert_eq!(last.contains("node n2 was not updated"), status == 1, "{fault}: {last}");
+    }
+}
+
+#[test]
+fn a_damaged_secret_is_not_unstashed() {
+    let damage = "sed -i s/g/x/ /var/lib/pacemaker/lrm/secrets/db/passwd";
+    let last = after_set(&[damage, "cibsecret unstash db passwd"]);
+    assert!(last.contains("MD5 hash mismatch") && last.contains("\nCIB lrm://\n"), "{last}");
+    assert!(!last.contains("\nssh "), "{last}");
+}
+
+#[test]
+fn a_group_gets_no_secret() {
+    let last = after_set(&["sh -c 'echo group >/tmp/kind'", "cibsecret set db passwd new"]);
+    assert!(last.contains("db is a group") && last.contains("ends with 64\n"), "{last}");
+    assert!(last.contains(STORED), "{last}");
 }

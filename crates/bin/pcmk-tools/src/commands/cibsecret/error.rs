@@ -59,6 +59,10 @@ pub(super) enum SecretError {
     NothingToUnstash(ParameterId),
     #[error("cannot unstash {0}: the CIB cannot hold control characters or invalid UTF-8")]
     NotStorable(ParameterId),
+    #[error("this node has no secrets; run \"cibsecret sync\" on a node that has them")]
+    NothingToSync,
+    #[error("{0} is a {1}, and only a primitive can have a secret; name each primitive instead")]
+    NotPrimitive(String, &'static str),
     /// A helper program or a file operation failed with this shell exit status. The message is
     /// printed after the command's name, as in `set(): failed with rc: 1`.
     #[error("failed with rc: {0}")]
@@ -71,14 +75,16 @@ impl SecretError {
         match self {
             Self::NoRemoteShell => ExitCode::NOT_INSTALLED,
             Self::NoController | Self::NoLocalNodeName | Self::NoNodeList => ExitCode::UNAVAILABLE,
-            Self::StashWithoutCib | Self::UnstashWithoutCib | Self::InvalidName(_) => {
-                ExitCode::USAGE
-            }
+            Self::StashWithoutCib
+            | Self::UnstashWithoutCib
+            | Self::InvalidName(_)
+            | Self::NotPrimitive(..) => ExitCode::USAGE,
             Self::NoDigest(_) if is_script => ExitCode::OSFILE,
             Self::Spawn(_)
             | Self::NoSuchResource { .. }
             | Self::NoDigest(_)
             | Self::NothingToStash(_)
+            | Self::NothingToSync
             | Self::NothingToUnstash(_) => ExitCode::NOSUCH,
             Self::ValueDiffers { .. } | Self::NotSecret(_) => ExitCode::CONFIG,
             Self::DigestMismatch(_) => ExitCode::DIGEST,

@@ -19,7 +19,6 @@ mod secret;
 
 use std::fs;
 use std::io::IsTerminal;
-use std::path::Path;
 
 use nix::sys::stat::{Mode, umask};
 use pcmk_types::codes::ExitCode;
@@ -85,7 +84,7 @@ fn execute(
         Command::Stash => secret.stash(),
         Command::Unstash => secret.unstash(),
         Command::Delete => secret.delete(),
-        Command::Sync => shell.sync_all(console, Path::new(secret::DIRECTORY)),
+        Command::Sync => shell.sync_all(console, secret::DIRECTORY),
     }
 }
 

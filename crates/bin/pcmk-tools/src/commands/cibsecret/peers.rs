@@ -12,14 +12,11 @@ const SSH_OPTION: &str = "StrictHostKeyChecking=no";
 /// The program that runs commands on other nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum RemoteShell {
-    /// Works on all nodes in parallel.
     Pssh {
         /// Whether it accepts `-q`, which only the packages of some distributions do.
         quiet: bool,
     },
-    /// Works on all nodes in parallel.
     Pdsh,
-    /// Works on one node after another, and stops at the first failure.
     Ssh,
 }
 
@@ -52,81 +49,110 @@ impl RemoteShell {
         console.info(&format!("{verb} {} {preposition} {display_list} ...", file.display()));
         let directory = file.parent().unwrap_or(file).display().to_string();
         let (file, digest) = (file.display().to_string(), format!("{}.sign", file.display()));
-        self.run(console, &nodes, &["mkdir", "-p", &directory])?;
-        match Path::new(&file).is_file() {
-            true => self.copy(console, &nodes, &directory, &[&file, &digest]),
-            false => self.run(console, &nodes, &["rm", "-f", &file, &digest]),
-        }
+        update_each(console, &nodes, |node| {
+            self.run(console, node, &["mkdir", "-p", &directory])?;
+            match Path::new(&file).is_file() {
+                true => self.copy(console, node, &directory, &[&file, &digest]),
+                false => self.run(console, node, &["rm", "-f", &file, &digest]),
+            }
+        })
     }
 
-    /// Replaces the whole directory of secrets on all nodes that are up.
-    pub(super) fn sync_all(self, console: &Console, directory: &Path) -> Result<(), SecretError> {
+    /// Replaces the whole directory of secrets on all nodes that are up. A node keeps its own until
+    /// it has a complete copy.
+    pub(super) fn sync_all(self, console: &Console, directory: &str) -> Result<(), SecretError> {
+        if !std::fs::read_dir(directory).is_ok_and(|mut entries| entries.next().is_some()) {
+            return Err(SecretError::NothingToSync);
+        }
         let Some(LivePeers { nodes, display_list }) = live_peers(console)? else { return Ok(()) };
-        console.info(&format!("syncing {} to {display_list} ...", directory.display()));
-        let parent = directory.parent().unwrap_or(directory).display().to_string();
-        let directory = directory.display().to_string();
-        self.run(console, &nodes, &["rm", "-rf", &directory])?;
-        self.run(console, &nodes, &["mkdir", "-p", &parent])?;
-        self.copy(console, &nodes, &parent, &[&directory])
+        console.info(&format!("syncing {directory} to {display_list} ..."));
+        let (staging, name) = (format!("{directory}.new"), directory.rsplit('/').next());
+        let copy = format!("{staging}/{}", name.unwrap_or_default());
+        let prepare = format!("rm -rf {staging} && mkdir -p {directory} {staging}");
+        let replace = format!(
+            "test -d {copy} && mv {directory} {staging}/old && mv {copy} {directory} && rm -rf {staging}"
+        );
+        update_each(console, &nodes, |node| {
+            self.run(console, node, &[&prepare])?;
+            self.copy(console, node, &staging, &[directory])?;
+            self.run(console, node, &[&replace])
+        })
     }
 
-    /// Runs a command on each of the nodes.
-    fn run(self, console: &Console, nodes: &[String], argv: &[&str]) -> Result<(), SecretError> {
+    /// Runs a shell command on a node.
+    fn run(self, console: &Console, node: &str, words: &[&str]) -> Result<(), SecretError> {
+        let mut command = Command::new(self.programs()[0]);
         match self {
-            Self::Pssh { quiet } => {
-                let mut command = Command::new("pssh");
-                command.args(quiet.then_some("-q")).args(["-i", "-H", &nodes.join(" ")]);
-                command.args(["-x", &format!("-o {SSH_OPTION}"), "--"]).args(argv);
-                console.run(command)
-            }
-            Self::Pdsh => {
-                let mut command = pdsh("pdsh", nodes);
-                command.arg("--").args(argv);
-                console.run(command)
-            }
-            Self::Ssh => nodes.iter().try_for_each(|node| {
-                let mut command = Command::new("ssh");
-                command.args(["-o", SSH_OPTION, node, "--"]).args(argv).stdin(Stdio::null());
-                console.run(command)
-            }),
-        }
+            Self::Pssh { quiet } => command.args(quiet.then_some("-q")).args([
+                "-i",
+                "-H",
+                node,
+                "-x",
+                &format!("-o {SSH_OPTION}"),
+            ]),
+            // Without -S, pdsh succeeds even if the command fails.
+            Self::Pdsh => select_for_pdsh(&mut command, node).arg("-S"),
+            Self::Ssh => command.args(["-o", SSH_OPTION, node]),
+        };
+        command.arg("--").args(words).stdin(Stdio::null());
+        console.run(command)
     }
 
-    /// Copies files into a directory on each of the nodes, preserving their modes.
+    /// Copies files into a directory on a node, preserving their modes.
     fn copy(
         self,
         console: &Console,
-        nodes: &[String],
+        node: &str,
         directory: &str,
         files: &[&str],
     ) -> Result<(), SecretError> {
+        let mut command = Command::new(self.programs()[1]);
         match self {
-            Self::Pssh { quiet } => {
-                let mut command = Command::new("pscp");
-                command.args(quiet.then_some("-q")).args(["-H", &nodes.join(" "), "-x", "-pr"]);
-                command.args(["-x", &format!("-o {SSH_OPTION}"), "--"]).args(files).arg(directory);
-                console.run(command)
-            }
+            Self::Pssh { quiet } => command
+                .args(quiet.then_some("-q"))
+                .args(["-H", node, "-x", "-pr", "-x", &format!("-o {SSH_OPTION}"), "--"])
+                .args(files)
+                .arg(directory),
             Self::Pdsh => {
-                let mut command = pdsh("pdcp", nodes);
-                command.arg("-pr").arg("--").args(files).arg(directory);
-                console.run(command)
+                select_for_pdsh(&mut command, node).args(["-pr", "--"]).args(files).arg(directory)
             }
-            Self::Ssh => nodes.iter().try_for_each(|node| {
-                let mut command = Command::new("scp");
-                command.args(["-pqr", "-o", SSH_OPTION]).args(files);
-                command.arg(format!("{node}:{directory}")).stdin(Stdio::null());
-                console.run(command)
-            }),
+            Self::Ssh => command
+                .args(["-pqr", "-o", SSH_OPTION])
+                .args(files)
+                .arg(format!("{node}:{directory}")),
+        };
+        command.stdin(Stdio::null());
+        console.run(command)
+    }
+
+    /// The programs that run a command and that copy files.
+    fn programs(self) -> [&'static str; 2] {
+        match self {
+            Self::Pssh { .. } => ["pssh", "pscp"],
+            Self::Pdsh => ["pdsh", "pdcp"],
+            Self::Ssh => ["ssh", "scp"],
         }
     }
 }
 
-fn pdsh(program: &str, nodes: &[String]) -> Command {
-    let mut command = Command::new(program);
-    command.env("PDSH_SSH_ARGS_APPEND", format!("-o {SSH_OPTION}"));
-    command.args(["-w", &nodes.join(",")]);
-    command
+fn select_for_pdsh<'a>(command: &'a mut Command, node: &str) -> &'a mut Command {
+    command.env("PDSH_SSH_ARGS_APPEND", format!("-o {SSH_OPTION}")).args(["-w", node])
+}
+
+/// Updates every node, even after one has failed, and returns the first error.
+fn update_each(
+    console: &Console,
+    nodes: &[String],
+    update: impl Fn(&str) -> Result<(), SecretError>,
+) -> Result<(), SecretError> {
+    let mut result = Ok(());
+    for node in nodes {
+        result = result.and(update(node).inspect_err(|_| {
+            console
+                .warn(&format!("node {node} was not updated; run \"cibsecret sync\" here later"));
+        }));
+    }
+    result
 }
 
 /// The other nodes that answer a ping.

@@ -35,6 +35,7 @@ impl Secret<'_> {
         if !self.no_cib && !current.is_empty() && current != CIB_SECRET && current != value {
             return Err(SecretError::ValueDiffers { id: self.id(), current });
         }
+        self.check_primitive()?;
         // The nodes need the files before the placeholder appears in the CIB.
         self.store(value)?;
         self.set_cib_value(CIB_SECRET)
@@ -52,15 +53,7 @@ impl Secret<'_> {
         if !self.is_placeholder(&self.cib_value()) {
             return Err(SecretError::NotSecret(self.id()));
         }
-        let digest = fs::read_to_string(self.digest_file()).unwrap_or_default();
-        let digest = digest.trim_end_matches('\n');
-        if digest.is_empty() {
-            return Err(SecretError::NoDigest(self.id()));
-        }
-        if md5_hex(&self.stored_value()) != *digest {
-            return Err(SecretError::DigestMismatch(self.id()));
-        }
-        Ok(())
+        self.check_digest()
     }
 
     pub(super) fn stash(&self) -> Result<(), SecretError> {
@@ -92,6 +85,10 @@ impl Secret<'_> {
         self.check_resource()?;
         if value.as_bytes() != bytes.as_slice() {
             return Err(SecretError::NotStorable(self.id()));
+        }
+        // The other nodes may have the only intact copies.
+        if let Err(error @ SecretError::DigestMismatch(_)) = self.check_digest() {
+            return Err(error);
         }
         if !self.is_placeholder(&self.cib_value()) {
             let id = self.id();
@@ -153,6 +150,34 @@ impl Secret<'_> {
         let output = [result.stdout, result.stderr].concat();
         let output = String::from_utf8_lossy(&output).trim_end_matches('\n').to_owned();
         Err(SecretError::NoSuchResource { output })
+    }
+
+    /// The members of a group or clone would inherit the placeholder, but the executor looks for
+    /// the secret under their own names.
+    fn check_primitive(&self) -> Result<(), SecretError> {
+        if self.no_cib {
+            return Ok(());
+        }
+        let output = crm_resource(&["-r", self.resource, "--query-xml"]).output();
+        let output = output.map_err(SecretError::Spawn)?.stdout;
+        let text = String::from_utf8_lossy(&output);
+        let element = text.lines().find_map(|line| line.strip_prefix('<')?.split(' ').next());
+        match ["group", "clone", "master", "bundle"].into_iter().find(|it| element == Some(it)) {
+            Some(kind) => Err(SecretError::NotPrimitive(self.resource.to_owned(), kind)),
+            None => Ok(()),
+        }
+    }
+
+    fn check_digest(&self) -> Result<(), SecretError> {
+        let digest = fs::read_to_string(self.digest_file()).unwrap_or_default();
+        let digest = digest.trim_end_matches('\n');
+        if digest.is_empty() {
+            return Err(SecretError::NoDigest(self.id()));
+        }
+        if md5_hex(&self.stored_value()) != *digest {
+            return Err(SecretError::DigestMismatch(self.id()));
+        }
+        Ok(())
     }
 
     /// With `--no-cib`, every parameter is assumed to be a secret.
