@@ -5,7 +5,9 @@ use std::io;
 use std::time::Duration;
 
 use crate::bus::{Bus, CallError, Connection};
-use crate::systemd::{describe, is_unit_name, load_state, socket, unit_files, unit_name};
+use crate::systemd::{
+    describe, file_state, is_unit_name, load_state, socket, unit_files, unit_name,
+};
 
 /// Why a query of systemd failed.
 #[derive(Debug, thiserror::Error)]
@@ -56,6 +58,18 @@ pub fn exists(agent: &str, timeout: Duration) -> Result<bool, QueryError> {
     }
     let state = query(timeout, async move |bus| load_state(&bus, &unit).await)?;
     Ok(["loaded", "masked"].contains(&&*state))
+}
+
+/// The `UnitFileState` property of a unit, such as `enabled` or `masked`.
+///
+/// # Errors
+/// The bus or systemd does not reply within `timeout`, or the name is invalid.
+pub fn unit_file_state(agent: &str, timeout: Duration) -> Result<String, QueryError> {
+    let unit = unit_name(agent);
+    if !is_unit_name(&unit) {
+        return Err(QueryError::InvalidUnitName(unit));
+    }
+    query(timeout, async move |bus| file_state(&bus, &unit).await)
 }
 
 fn query<T, F: Future<Output = Result<T, CallError>>>(

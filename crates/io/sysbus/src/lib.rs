@@ -3,7 +3,7 @@
 //! [`Systemd`] executes the [`sansio::edge::UnitCall`]s that a core sends to its driver, and
 //! returns one result for each. It makes no policy decisions and waits only for D-Bus replies. The
 //! driver enforces timeouts by dropping the future. Tools use the blocking functions [`agents`],
-//! [`description`] and [`exists`].
+//! [`description`], [`exists`] and [`unit_file_state`].
 //!
 //! Only a few methods are called, all with string arguments, so this crate implements the wire
 //! format itself. `docs/dependencies.md` explains what a library would cost.
@@ -17,7 +17,7 @@ mod drop_in;
 mod message;
 mod systemd;
 
-pub use blocking::{QueryError, agents, description, exists};
+pub use blocking::{QueryError, agents, description, exists, unit_file_state};
 pub use bus::CallError;
 pub use drop_in::DROP_IN;
 pub use systemd::Systemd;

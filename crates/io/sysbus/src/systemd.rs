@@ -233,6 +233,11 @@ pub(crate) async fn load_state(bus: &Connection, unit: &str) -> Result<String, C
     string_property(bus, unit, "LoadState").await
 }
 
+/// A unit's `UnitFileState`, such as `enabled` or `masked`.
+pub(crate) async fn file_state(bus: &Connection, unit: &str) -> Result<String, CallError> {
+    string_property(bus, unit, "UnitFileState").await
+}
+
 async fn string_property(bus: &Connection, unit: &str, name: &str) -> Result<String, CallError> {
     let path = load(bus, unit).await?;
     let values = property(bus, &path, UNIT, name).await?.wait().await?;

@@ -35,6 +35,8 @@ const WAIT: Duration = Duration::from_secs(5);
 /// The PBKDF2 iterations of a fingerprint. They slow down the guessing of a key that is only a
 /// passphrase.
 const ITERATIONS: NonZeroU32 = NonZeroU32::new(50_000).unwrap();
+/// Stands in for the digest of an agent that is a systemd unit.
+const UNIT_VERSION: &str = "unit";
 const SBD_WATCHDOG_DEFAULT: &str = "5";
 
 pub(super) fn of_this_node(salt: u64) -> NodeFacts {
@@ -74,9 +76,15 @@ pub(super) fn of_this_node(salt: u64) -> NodeFacts {
         }
     }
     let cib = cib::live().map(|cib| {
-        let agents = inspect::audit::agents_in(&cib).into_iter();
-        facts.agents =
-            agents.map(|agent| (inspect::audit::agent_name(agent), agent_version(agent))).collect();
+        for agent in inspect::audit::agents_in(&cib) {
+            let (name, version) = (inspect::audit::agent_name(agent), agent_version(agent));
+            if version.as_deref() == Some(UNIT_VERSION)
+                && let Ok(state) = sysbus::unit_file_state(agent.2, WAIT)
+            {
+                facts.unit_files.insert(name.clone(), state);
+            }
+            facts.agents.insert(name, version);
+        }
         facts.fence_devices = fence_devices(&cib).unwrap_or_default();
         facts.secrets = Some(files::secrets(&cib, salt));
         facts.unusable_alert_agents = Some(files::unusable_alert_agents(&cib));
@@ -255,7 +263,7 @@ fn agent_version(agent @ (class, _, name): AgentSpec<'_>) -> Option<String> {
         Some(path) => file_digest(path),
         None => (matches!(standard, Standard::Systemd | Standard::Service)
             && sysbus::exists(name, WAIT).unwrap_or(false))
-        .then(|| "unit".into()),
+        .then(|| UNIT_VERSION.into()),
     }
 }
 

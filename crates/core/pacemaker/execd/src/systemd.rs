@@ -25,6 +25,8 @@ const FIRST_POLL_DELAY: Duration = Duration::from_millis(50);
 pub(crate) enum Goal {
     /// Find out whether the unit is active.
     Status,
+    /// Find out whether the unit is active once its queued job has run.
+    Probe,
     Start,
     Stop,
     Restart,
@@ -32,14 +34,20 @@ pub(crate) enum Goal {
 
 impl Goal {
     /// The goal of an action, or `None` if units do not support the action.
-    pub(crate) fn of(action: &Task) -> Option<Self> {
+    pub(crate) fn of(action: &Task, recurs: bool) -> Option<Self> {
         match action {
+            Task::Monitor | Task::Status if !recurs => Some(Self::Probe),
             Task::Monitor | Task::Status => Some(Self::Status),
             Task::Start => Some(Self::Start),
             Task::Stop => Some(Self::Stop),
             Task::Restart => Some(Self::Restart),
             _ => None,
         }
+    }
+
+    /// Whether the action only reads the unit's state.
+    pub(crate) fn is_query(self) -> bool {
+        matches!(self, Self::Status | Self::Probe)
     }
 }
 
@@ -82,19 +90,26 @@ pub(crate) enum Progress {
 /// `settled`, that is, stayed active for a while. A stop succeeds when the unit is inactive and has
 /// no pending job.
 pub(crate) fn progress(goal: Goal, state: &UnitState, settled: bool) -> Progress {
-    if mutant::active("EXE-14/remove") && goal != Goal::Status {
+    if mutant::active("EXE-14/remove") && !goal.is_query() {
         return Progress::Completed(Outcome::done(ocf::OK));
     }
     let is_active = matches!(state.active.as_str(), "active" | "reloading" | "refreshing");
     let is_taken_as_stopped = mutant::active("EXE-14/weaken") && goal == Goal::Stop && !is_active;
     let is_changing = matches!(state.active.as_str(), "activating" | "deactivating");
-    // A monitor ignores a pending job, which is not the executor's and may wait indefinitely.
-    if !is_taken_as_stopped && (is_changing || (goal != Goal::Status && state.has_job)) {
+    let awaits_job = match goal {
+        // The job is not the executor's, and may wait indefinitely.
+        Goal::Status => false,
+        // A unit that is enabled at boot may still be waiting for its dependencies. No monitor
+        // would notice its start.
+        Goal::Probe => !is_active,
+        Goal::Start | Goal::Stop | Goal::Restart => true,
+    };
+    if !is_taken_as_stopped && (is_changing || (awaits_job && state.has_job)) {
         return Progress::Changing;
     }
     match goal {
-        Goal::Status if is_active => Progress::Completed(Outcome::done(ocf::OK)),
-        Goal::Status => completed_with_state(ocf::NOT_RUNNING, state),
+        Goal::Status | Goal::Probe if is_active => Progress::Completed(Outcome::done(ocf::OK)),
+        Goal::Status | Goal::Probe => completed_with_state(ocf::NOT_RUNNING, state),
         Goal::Start | Goal::Restart if is_active && (settled || !may_die_at_once(state)) => {
             Progress::Completed(Outcome::done(ocf::OK))
         }
@@ -197,6 +212,8 @@ mod tests {
         assert_eq!(describe(Goal::Start, &with_job, true), "changing");
         assert_eq!(describe(Goal::Stop, &with_job, true), "changing");
         assert_eq!(describe(Goal::Status, &with_job, true), "7");
+        assert_eq!(describe(Goal::Probe, &with_job, true), "changing");
+        assert_eq!(describe(Goal::Probe, &state("active", "simple", true), true), "0");
     }
 
     #[test]

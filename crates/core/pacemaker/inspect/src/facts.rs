@@ -16,6 +16,8 @@ pub struct NodeFacts {
     pub key_warning: Option<String>,
     /// A digest of each configured agent, or `None` if it is not installed.
     pub agents: BTreeMap<String, Option<String>>,
+    /// The `UnitFileState` of each configured agent that is a systemd unit.
+    pub unit_files: BTreeMap<String, String>,
     /// The file systems that the daemons write to.
     pub disks: Vec<DiskFacts>,
     /// sbd's settings, or `None` if sbd is not running.

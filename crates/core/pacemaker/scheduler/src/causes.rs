@@ -510,7 +510,7 @@ pub(crate) fn from_hold(cluster: &Cluster, hold: &Hold) -> Cause {
 fn pending_state(cluster: &Cluster, node: NodeIdx) -> (&'static str, Option<String>) {
     const JOINING: &str = "still joining the cluster";
     let (details, name) = (&cluster[node], &cluster[node].name);
-    if cluster.node_state(node).is_some_and(|state| state.has_controller()) {
+    if cluster.node_state(node).is_some_and(cib_status::NodeState::has_controller) {
         return (JOINING, Some(format!("Wait for {name} to join, or else read its log.")));
     }
     let state =

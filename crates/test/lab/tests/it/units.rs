@@ -52,6 +52,13 @@ fn without_delays(transcript: &str) -> String {
     text
 }
 
+/// Removes the message of systemd that Systole appends to the exit reason of a refused job.
+fn without_systemd_messages(transcript: &str) -> String {
+    let parts = transcript.split_inclusive("Unable to invoke systemd DBus method");
+    let rest = |part: &'_ str| Some(part.strip_prefix(": ")?.find('"')? + ": ".len());
+    parts.map(|part| &part[rest(part).unwrap_or(0)..]).collect()
+}
+
 /// Replaces both exit reasons of a timeout with one. The executors distinguish a job that systemd
 /// has not accepted yet from one that is still running, and which occurs depends on the load.
 fn normalize_timeouts(transcript: &str) -> String {
@@ -122,7 +129,10 @@ fn full_units_are_as_under_upstream() {
     let (theirs, own) = (run_queries(&lab, "crm_resource"), run_queries(&lab, &tool));
     assert_eq!(differences(&theirs, &own), "", "Debian's crm_resource (-) and ours (+)");
     let expected = units_dir().join("units.heard");
-    let normalize = |transcript: &str| normalize_timeouts(&without_delays(transcript));
+    assert!(ours.contains("DBus method: Unit exec-masked.service is masked."), "{ours}");
+    let normalize = |transcript: &str| {
+        normalize_timeouts(&without_delays(&without_systemd_messages(transcript)))
+    };
     let (reference, ours) = (normalize(&reference), normalize(&ours));
     if std::env::var_os("UPDATE_TALKS").is_some() {
         std::fs::write(&expected, &reference).unwrap();
@@ -182,4 +192,61 @@ fn full_unit_whose_process_survives_its_stop_is_not_stopped() {
     let transcript = run_client(&client, &lab, 2, &format!("{}/execd", lab::NODE_SHARE));
     let results = transcript.split("exec_op_status=\"").skip(1).map(|rest| &rest[..1]);
     assert_eq!(Vec::from_iter(results), ["2", "0"], "a timeout, then a success: {transcript}");
+}
+
+/// [EXE-15] The order before Pacemaker would make the stop wait for Pacemaker's own shutdown.
+#[test]
+fn full_upstream_executor_ends_the_drop_in_that_systole_has_written() {
+    let client = Subprocess::new(|execd| {
+        print_transcript(execd, &Path::new(lab::NODE_SHARE).join("rollback.talk"));
+    });
+    require(Kind::Full);
+    let _machine = lab::layout::MachineLock::acquire().unwrap();
+    let lab = boot_nodes();
+    let run = |execd: &str, action: &str| {
+        let script = format!(
+            "do systemctl start dbus\nregister u systemd:exec-simple.service\nawait 1\n\
+             exec u {action}\nawait 1\n"
+        );
+        std::fs::write(lab.dir().share().join("rollback.talk"), script).unwrap();
+        let transcript = run_client(&client, &lab, 2, execd);
+        assert!(transcript.contains("exec_op_status=\"0\" exec_rc=\"0\""), "{transcript}");
+        lab.run_in(2, &["systemctl", "show", "-P", "Before", "exec-simple"]).unwrap()
+    };
+    let started = run(&format!("{}/execd", lab::NODE_SHARE), "start");
+    assert!(started.contains("pacemaker.service"), "{started}");
+    let stopped = run(REFERENCE, "stop");
+    assert!(!stopped.contains("pacemaker.service"), "{stopped}");
+}
+
+/// [EXE-14] The unit's start is queued behind another unit, as it can be at boot.
+#[test]
+fn full_probe_finds_a_unit_whose_start_is_queued() {
+    let client = Subprocess::new(|execd| {
+        print_transcript(execd, &Path::new(lab::NODE_SHARE).join("queued.talk"));
+    });
+    require(Kind::Full);
+    let _machine = lab::layout::MachineLock::acquire().unwrap();
+    let lab = boot_nodes();
+    let late = "[Unit]\nWants=slow.service\nAfter=slow.service\n[Service]\nExecStart=sleep 1000\n";
+    let script = format!(
+        "do cp {0}/late.service {0}/slow.service /etc/systemd/system; systemctl start dbus\n\
+         register u systemd:late\nawait 1\ndo systemctl start --no-block late\n\
+         exec u monitor\nawait 1\n\
+         register v systemd:needy\nawait 1\n\
+         do cp {0}/needy.service /etc/systemd/system\nexec v start\nawait 1\n",
+        lab::NODE_SHARE
+    );
+    for (name, text) in [
+        ("late.service", late),
+        ("slow.service", "[Service]\nType=oneshot\nExecStart=sleep 3\n"),
+        ("needy.service", "[Unit]\nRequires=absent.service\n[Service]\nExecStart=sleep 1000\n"),
+        ("queued.talk", &script),
+    ] {
+        std::fs::write(lab.dir().share().join(name), text).unwrap();
+    }
+    let transcript = run_client(&client, &lab, 2, &format!("{}/execd", lab::NODE_SHARE));
+    let results = transcript.split("exec_rc=\"").skip(1).map(|rest| &rest[..1]);
+    assert_eq!(Vec::from_iter(results), ["0", "5"], "{transcript}");
+    assert!(transcript.contains("cannot start: Unit absent.service not found"), "{transcript}");
 }

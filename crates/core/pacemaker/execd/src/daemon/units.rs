@@ -51,7 +51,7 @@ pub(super) struct UnitAction {
 impl UnitAction {
     /// Whether this is a monitor between two polls, which can be cancelled at once.
     pub(super) fn is_idle_monitor(&self) -> bool {
-        self.goal == Goal::Status && self.pending_call.is_none()
+        self.goal.is_query() && self.pending_call.is_none()
     }
 }
 
@@ -61,7 +61,7 @@ impl Executor {
         let Some(op) = self.ops.get_mut(&id) else { return };
         let action =
             op.agent.resolve().map_or(&op.action, |agent| agent.standard.action(&op.action));
-        let Some(goal) = Goal::of(action) else {
+        let Some(goal) = Goal::of(action, op.recurs()) else {
             let reason = format!("Action {action} not implemented for systemd resources");
             let failed = Outcome::failed(ocf::UNIMPLEMENT_FEATURE, ExecStatus::Error, reason);
             return self.complete_unit_action(now, id, failed);
@@ -93,7 +93,7 @@ impl Executor {
         let Some(action) = op.unit.as_mut() else { return };
         let verb = match action.goal {
             _ if action.accepted_at.is_some() || action.may_be_script => UnitVerb::Status,
-            Goal::Status => UnitVerb::Status,
+            Goal::Status | Goal::Probe => UnitVerb::Status,
             Goal::Start => UnitVerb::Start { drop_in: drop_in(agent, &action.unit) },
             Goal::Stop => UnitVerb::Stop,
             Goal::Restart => UnitVerb::Restart,
@@ -122,7 +122,7 @@ impl Executor {
             return;
         };
         action.pending_call = None;
-        if cancelled && action.goal == Goal::Status {
+        if cancelled && action.goal.is_query() {
             return self.complete_unit_action(now, id, Outcome::default());
         }
         if !matches!(answer, UnitAnswer::Refused(UnitError::Unreachable(_))) {
@@ -147,7 +147,7 @@ impl Executor {
             }
             UnitAnswer::Refused(UnitError::Other(message)) => {
                 self.log(Level::Warning, format!("{}: {message}", self.unit_label(id)));
-                let reason = "Unable to invoke systemd DBus method";
+                let reason = format!("Unable to invoke systemd DBus method: {message}");
                 let failed = Outcome::failed(ocf::UNKNOWN_ERROR, ExecStatus::Error, reason);
                 self.complete_unit_action(now, id, failed);
             }
@@ -169,7 +169,7 @@ impl Executor {
             if !matches!(state.load.as_str(), "loaded" | "masked") {
                 return self.report_missing_script(now, id);
             }
-            if action.goal != Goal::Status {
+            if !action.goal.is_query() {
                 return self.send_unit_call(now, id);
             }
         }
@@ -221,7 +221,11 @@ impl Executor {
             action.accepted_at = Some(now.mono);
             return self.send_unit_call(now, id);
         }
-        let reason = format!("systemd unit {} not found", op.agent.name);
+        // systemd gives the same error for a unit that this one requires.
+        let reason = match message.split_whitespace().any(|word| word == action.unit) {
+            true => format!("systemd unit {} not found", op.agent.name),
+            false => format!("systemd unit {} cannot start: {message}", op.agent.name),
+        };
         let failed = Outcome::failed(ocf::NOT_INSTALLED, ExecStatus::NotInstalled, reason);
         self.complete_unit_action(now, id, failed);
     }

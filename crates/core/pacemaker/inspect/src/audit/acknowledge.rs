@@ -22,9 +22,9 @@ pub const CODES: &[&str] = &[
     "operation-timeout", "ordering-loop", "qdevice-timeout", "quorum-votes", "remote-start-fences",
     "remote-start-standby", "resource-down", "sbd-no-reset", "sbd-not-running", "sbd-setting",
     "sbd-timeout", "secret-differs", "secret-missing", "shared-plug", "single-link",
-    "ticket-expired", "unclean-node", "unfenceable-node", "unknown-agent", "unknown-node",
-    "unknown-option", "unknown-parameter", "unlisted-node", "unreadable", "unsupported",
-    "version-differs",
+    "ticket-expired", "unclean-node", "unfenceable-node", "unit-enabled", "unit-masked",
+    "unknown-agent", "unknown-node", "unknown-option", "unknown-parameter", "unlisted-node",
+    "unreadable", "unsupported", "version-differs",
 ];
 
 /// An acknowledgement names a code that is not in [`CODES`].

@@ -1,7 +1,6 @@
 //! Checks that the nodes have the files to which the CIB refers: secrets and alert agents.
 
 use ha_xml::Document;
-use pcmk_types::secret::CIB_SECRET;
 use pcmk_types::time::Time;
 use rules::{Findings, RuleInput};
 use sched_model::RscFlags;
@@ -22,8 +21,7 @@ pub(crate) fn check_secrets(
     // Only these classes get parameters. Each instance of a unique clone has its own secrets.
     let has_secrets = matches!(primitive.def.class(), Some("ocf" | "stonith"))
         && !(plan[top].as_clone().is_some() && plan[top].is(RscFlags::UNIQUE));
-    let names = primitive.def.params.names().filter(|it| primitive.param(it) == Some(CIB_SECRET));
-    for name in names.filter(|_| has_secrets) {
+    for name in primitive.secret_names().filter(|_| has_secrets) {
         let key = format!("{id}/{name}");
         let mut groups = group_by(evidence, |facts| Some(facts.secrets.as_ref()?.get(&key)));
         groups.values_mut().for_each(|nodes| nodes.retain(|node| primitive.may_run_on(node)));
@@ -31,8 +29,10 @@ pub(crate) fn check_secrets(
         if let Some(nodes) = groups.remove(&None) {
             let message =
                 format!("The secret {name} of {id} is missing or damaged on {}.", list(&nodes));
-            let step = "Run `cibsecret sync` on a node that has it, or set it again.";
-            report.error("secret-missing", id, message, step);
+            let step = format!(
+                "Run `cibsecret sync` on a node that has it, or `cibsecret set {id} {name}`."
+            );
+            report.error("secret-missing", id, message, &step);
         }
         if let Some(versions) = versions(&groups) {
             let message =

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use agents::{Metadata, Standard};
 use ha_xml::Document;
+use pcmk_types::secret::CIB_SECRET;
 use sched_model::attributes::{Attrs, get_attr};
 use sched_model::definition::ResourceDefinition;
 use sched_model::role::Discovery;
@@ -105,6 +106,11 @@ impl<'a> Primitive<'a> {
 
     pub(crate) fn param(&self, name: &str) -> Option<&str> {
         get_attr(&self.params, name).filter(|value| !value.is_empty())
+    }
+
+    /// The parameters that are CIB secrets, including those of its group or clone.
+    pub(crate) fn secret_names(&self) -> impl Iterator<Item = &str> {
+        self.params.iter().filter(|(_, value)| &***value == CIB_SECRET).map(|(name, _)| &**name)
     }
 
     pub(crate) fn has_type(&self, types: &[&str]) -> bool {

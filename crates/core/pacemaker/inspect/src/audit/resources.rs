@@ -23,6 +23,7 @@ pub(crate) fn check(
         // A bundle's agent is in its image.
         if !plan.is_bundled(primitive.rsc) {
             check_installed(evidence, primitive, report);
+            check_unit_file(evidence, plan, primitive, report);
             files::check_secrets(evidence, plan, primitive, report);
         }
         operations::check(plan, primitive, report);
@@ -73,5 +74,45 @@ fn check_installed(evidence: &Evidence, primitive: &Primitive<'_>, report: &mut 
         };
         let message = format!("The agent {agent} is not installed on this machine.");
         report.warn("unknown-agent", agent, message, &step);
+    }
+}
+
+/// A systemd unit must be one that the cluster can start, and that systemd does not start at boot.
+fn check_unit_file(
+    evidence: &Evidence,
+    plan: &Plan,
+    primitive: &Primitive<'_>,
+    report: &mut Report,
+) {
+    let (agent, unit) = (&primitive.agent, primitive.def.attr("type").unwrap_or_default());
+    let nodes_with = |states: &[&str]| {
+        let nodes = evidence.nodes.iter().filter(|(node, facts)| {
+            let state = facts.unit_files.get(agent);
+            state.is_some_and(|it| states.contains(&it.as_str())) && primitive.may_run_on(node)
+        });
+        Some(Vec::from_iter(nodes.map(|(node, _)| node))).filter(|it| !it.is_empty())
+    };
+    if let Some(nodes) = nodes_with(&["masked", "masked-runtime"]) {
+        let message = format!("The unit {unit} is masked on {}, so it cannot start.", list(&nodes));
+        report.error(
+            "unit-masked",
+            agent,
+            message,
+            &format!("Run `systemctl unmask {unit}` there."),
+        );
+    }
+    let is_cloned = plan[plan.uber_parent(primitive.rsc)].as_clone().is_some();
+    if let Some(nodes) = nodes_with(&["enabled"]).filter(|_| !is_cloned) {
+        let message = format!(
+            "The unit {unit} is enabled on {}, so a reboot starts it even if {} runs elsewhere.",
+            list(&nodes),
+            primitive.def.id
+        );
+        report.warn(
+            "unit-enabled",
+            agent,
+            message,
+            &format!("Run `systemctl disable {unit}` there."),
+        );
     }
 }

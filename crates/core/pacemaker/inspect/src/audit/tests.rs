@@ -249,3 +249,31 @@ fn a_node_that_waits_to_join_does_not_report_a_healthy_cluster() {
     assert_eq!(Vec::from_iter(findings.iter().map(|it| it.code)), ["no-dc"]);
     assert!(findings[0].message.contains("waiting to join"), "{findings:?}");
 }
+
+#[test]
+fn a_secret_of_a_group_is_needed_under_the_name_of_each_member() {
+    let group = "<group id='g'><instance_attributes id='p'><nvpair id='s' name='passwd' \
+        value='lrm://'/></instance_attributes><primitive id='db' class='ocf' provider='p' type='t'/>\
+        </group></resources>";
+    let facts = NodeFacts { secrets: Some(BTreeMap::new()), ..NodeFacts::default() };
+    let found = check(&CIB.replace("</resources>", group), [facts.clone(), facts]).0;
+    assert!(found.contains("secret-missing:db"), "{found}");
+}
+
+#[test]
+fn a_unit_must_be_neither_masked_nor_enabled_unless_it_is_cloned() {
+    let unit = "<primitive id='web' class='systemd' type='nginx'/>";
+    let clone = format!("<clone id='c'>{unit}</clone>");
+    for (resource, state, expected) in [
+        (unit, "disabled", None),
+        (unit, "enabled", Some("unit-enabled:systemd:nginx")),
+        (&clone, "enabled", None),
+        (&clone, "masked", Some("unit-masked:systemd:nginx")),
+    ] {
+        let unit_files = [("systemd:nginx".to_owned(), state.to_owned())].into();
+        let facts = [NodeFacts::default(), NodeFacts { unit_files, ..NodeFacts::default() }];
+        let found =
+            check(&CIB.replace("</resources>", &format!("{resource}</resources>")), facts).0;
+        assert_eq!(found.split(' ').find(|it| it.starts_with("unit-")), expected, "{state}");
+    }
+}

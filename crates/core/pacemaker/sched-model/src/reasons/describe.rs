@@ -176,7 +176,11 @@ fn result_text(entry: &HistoryEntry) -> String {
 
 /// What to do about a failed operation before cleaning it up.
 fn repair_advice(entry: &HistoryEntry, is_connection: bool) -> &'static str {
+    // An OCF agent's missing secret is recorded as an invalid parameter.
+    let lacks_secret = entry.status == Some(ExecStatus::NoSecrets)
+        || entry.exit_reason() == Some("Unable to load CIB secrets");
     match (entry.status, entry.rc) {
+        _ if lacks_secret => "Run `cibsecret sync` on a node that has the secret, or set it again",
         (Some(ExecStatus::Timeout), _) if is_connection => {
             "Make sure that pacemaker_remote runs on the node and that its port can be reached"
         }
@@ -185,9 +189,6 @@ fn repair_advice(entry: &HistoryEntry, is_connection: bool) -> &'static str {
         }
         (Some(ExecStatus::NotInstalled), _) | (_, Some(ocf::NOT_INSTALLED)) => {
             "Install the agent and the software that it needs"
-        }
-        (Some(ExecStatus::NoSecrets), _) => {
-            "Run `cibsecret sync` on a node that has the secret, or set it again"
         }
         (_, Some(ocf::NOT_CONFIGURED | ocf::INVALID_PARAM)) => "Fix the configuration",
         _ => "Find the cause in the node's pacemaker.log and fix it",

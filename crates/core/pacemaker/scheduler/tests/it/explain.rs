@@ -247,3 +247,12 @@ fn a_later_members_explanation_attributes_the_group_score_to_the_first() {
         ["location constraint l, whose score goes to the first member of the group"]
     );
 }
+
+#[test]
+fn the_next_step_after_a_missing_secret_names_cibsecret() {
+    let failure = crate::cluster::entry("db", "start", 2)
+        .replace("call-id", "exit-reason='Unable to load CIB secrets' call-id");
+    let small = TestCluster::of(1).primitive("db", &[], "").history(0, failure);
+    let lines = crate::summaries::text(&small, "db").concat();
+    assert!(lines.contains("Run `cibsecret sync`"), "{lines}");
+}

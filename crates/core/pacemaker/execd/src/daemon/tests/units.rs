@@ -180,3 +180,15 @@ fn a_service_without_a_script_falls_back_to_a_unit() {
     let results = bench.results();
     assert!(results.len() == 1 && results[0].contains(" 5/7 "), "{results:?}");
 }
+
+/// [EXE-14]
+#[test]
+fn a_probe_waits_for_a_queued_start() {
+    let queued = UnitState { active: "inactive".into(), has_job: true, ..UnitState::default() };
+    let mut bench = Bench::unit("web");
+    bench.exec("u", "monitor", 0);
+    bench.answer_for(10, &UnitAnswer::State(queued));
+    assert!(bench.results().is_empty());
+    bench.answer(unit_state("active", "simple"));
+    assert!(bench.results()[0].contains(" 0/0 "));
+}
