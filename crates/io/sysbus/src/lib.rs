@@ -15,6 +15,7 @@ mod blocking;
 mod bus;
 mod drop_in;
 mod message;
+mod remains;
 mod systemd;
 
 pub use blocking::{QueryError, agents, description, exists, unit_file_state};

@@ -5,14 +5,14 @@ use std::path::PathBuf;
 use sansio::edge::{UnitAnswer, UnitCall, UnitError, UnitState, UnitVerb};
 
 use crate::bus::{Bus, CallError, Connection};
-use crate::drop_in;
 use crate::message::{Call, Value};
+use crate::{drop_in, remains};
 
 const SYSTEMD: &str = "org.freedesktop.systemd1";
 const MANAGER_PATH: &str = "/org/freedesktop/systemd1";
 const MANAGER: &str = "org.freedesktop.systemd1.Manager";
-const UNIT: &str = "org.freedesktop.systemd1.Unit";
-const SERVICE: &str = "org.freedesktop.systemd1.Service";
+pub(crate) const UNIT: &str = "org.freedesktop.systemd1.Unit";
+pub(crate) const SERVICE: &str = "org.freedesktop.systemd1.Service";
 const PROPERTIES: &str = "org.freedesktop.DBus.Properties";
 
 /// The error that is reported for a unit that cannot be loaded.
@@ -104,20 +104,20 @@ impl Systemd {
         let text = |values: Vec<Value>| values.first().and_then(Value::text).map(str::to_owned);
         let job = job.wait().await?;
         let job = job.first().and_then(|pair| pair.list().first()?.number());
-        let mut active = text(active.wait().await?).unwrap_or_default();
-        if active == "failed" && kind.is_some() && has_leftover_processes(&bus, unit, &path).await?
-        {
-            active = "deactivating".to_owned();
-        }
+        let active = text(active.wait().await?).unwrap_or_default();
+        let kind = match kind {
+            Some(kind) => text(kind.wait().await?),
+            None => None,
+        };
+        let (load, description) = (load.wait().await?, description.wait().await?);
+        let corrected =
+            remains::corrected_state(&bus, (unit, &path), &active, kind.as_deref()).await?;
         Ok(UnitState {
-            load: text(load.wait().await?).unwrap_or_default(),
+            load: text(load).unwrap_or_default(),
             has_job: job.is_some_and(|number| number != 0),
-            active,
-            description: text(description.wait().await?).unwrap_or_default(),
-            kind: match kind {
-                Some(kind) => text(kind.wait().await?).unwrap_or_default(),
-                None => String::new(),
-            },
+            active: corrected.map_or(active, str::to_owned),
+            description: text(description).unwrap_or_default(),
+            kind: kind.unwrap_or_default(),
         })
     }
 
@@ -146,6 +146,11 @@ impl Systemd {
         if was_removed {
             reload(&bus, unit).await?;
         }
+        // [EXE-15] Mounts, sockets and paths stop after all services, which include Pacemaker.
+        if !unit.ends_with(".service") && is_shutting_down(&bus).await? {
+            bus.call(&manager("StopUnit", &[unit, "ignore-dependencies"])).await?;
+            return Ok(UnitAnswer::Accepted);
+        }
         queue_job(&bus, "StopUnit", unit).await
     }
 
@@ -156,32 +161,9 @@ impl Systemd {
     }
 }
 
-/// [EXE-14] Whether systemd has given up on processes of a failed service that its stop should
-/// have ended. With `KillMode=process` or `none`, some may be meant to stay.
-async fn has_leftover_processes(
-    bus: &Connection,
-    unit: &str,
-    path: &str,
-) -> Result<bool, CallError> {
-    let processes = match bus.call(&manager("GetUnitProcesses", &[unit])).await {
-        // systemd may have unloaded the unit meanwhile.
-        Err(CallError::ErrorReply { name, .. }) if !is_unreachable(&name) => return Ok(false),
-        result => result?,
-    };
-    if processes.first().is_none_or(|all| all.list().is_empty()) {
-        return Ok(false);
-    }
-    let mode = property(bus, path, SERVICE, "KillMode").await?.wait().await?;
-    let result = property(bus, path, SERVICE, "Result").await?.wait().await?;
-    let sends_sigkill = property(bus, path, SERVICE, "SendSIGKILL").await?.wait().await?;
-    let has_timed_out = result.first().and_then(Value::text) == Some("timeout");
-    Ok(match mode.first().and_then(Value::text) {
-        Some("process") => {
-            has_timed_out && sends_sigkill.first().and_then(Value::number) == Some(0)
-        }
-        Some("none") => has_timed_out,
-        _ => true,
-    })
+async fn is_shutting_down(bus: &Connection) -> Result<bool, CallError> {
+    let state = property(bus, MANAGER_PATH, MANAGER, "SystemState").await?.wait().await?;
+    Ok(state.first().and_then(Value::text) == Some("stopping"))
 }
 
 /// Queues a job in mode `replace`, which cancels conflicting jobs of the unit.
@@ -190,7 +172,7 @@ async fn queue_job(bus: &Connection, member: &str, unit: &str) -> Result<UnitAns
     Ok(UnitAnswer::Accepted)
 }
 
-fn manager<'a>(member: &'a str, args: &'a [&'a str]) -> Call<'a> {
+pub(crate) fn manager<'a>(member: &'a str, args: &'a [&'a str]) -> Call<'a> {
     Call { destination: SYSTEMD, path: MANAGER_PATH, interface: MANAGER, member, args }
 }
 
@@ -271,7 +253,7 @@ async fn reload(bus: &Connection, unit: &str) -> Result<(), CallError> {
 }
 
 /// Whether the error comes from the bus, because systemd could not be reached.
-fn is_unreachable(name: &str) -> bool {
+pub(crate) fn is_unreachable(name: &str) -> bool {
     let of_bus = name.strip_prefix("org.freedesktop.DBus.Error.").unwrap_or_default();
     let unreachable = [
         "ServiceUnknown",

@@ -19,6 +19,8 @@ const MAX_SETTLE_TIME: Duration = Duration::from_secs(2);
 /// The longest delay between two polls of a unit that is changing state.
 const MAX_POLL_DELAY: Duration = Duration::from_secs(1);
 const FIRST_POLL_DELAY: Duration = Duration::from_millis(50);
+/// What the driver reports in place of `failed` if only `ExecStop` could have ended the service.
+const FAILED_STOP: &str = "ExecStop failed";
 
 /// What an action must achieve for its unit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -116,6 +118,9 @@ pub(crate) fn progress(goal: Goal, state: &UnitState, settled: bool) -> Progress
         Goal::Start | Goal::Restart if is_active => Progress::Settling,
         Goal::Start | Goal::Restart => completed_with_state(ocf::UNKNOWN_ERROR, state),
         Goal::Stop if is_active => Progress::Changing,
+        Goal::Stop if state.active == FAILED_STOP => {
+            completed_with_state(ocf::UNKNOWN_ERROR, state)
+        }
         Goal::Stop => completed_with_state(ocf::OK, state),
     }
 }
@@ -194,6 +199,7 @@ mod tests {
             ("deactivating", ["changing"; 5]),
             ("inactive", ["7", "1", "1", "1", "0"]),
             ("failed", ["7", "1", "1", "1", "0"]),
+            (FAILED_STOP, ["7", "1", "1", "1", "1"]),
             ("maintenance", ["7", "1", "1", "1", "0"]),
         ];
         for (active, expected) in table {

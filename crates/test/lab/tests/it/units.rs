@@ -250,3 +250,40 @@ fn full_probe_finds_a_unit_whose_start_is_queued() {
     assert_eq!(Vec::from_iter(results), ["0", "5"], "{transcript}");
     assert!(transcript.contains("cannot start: Unit absent.service not found"), "{transcript}");
 }
+
+/// [EXE-14]
+#[test]
+fn full_stop_covers_the_parts_of_a_unit_and_fails_with_its_command() {
+    let client = Subprocess::new(|execd| {
+        print_transcript(execd, &Path::new(lab::NODE_SHARE).join("stops.talk"));
+    });
+    require(Kind::Full);
+    let _machine = lab::layout::MachineLock::acquire().unwrap();
+    let lab = boot_nodes();
+    let oneshot = "[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=true\n";
+    let part = "[Unit]\nPartOf=whole.service\n[Service]\nExecStart=sleep 1000\n\
+                ExecStop=sh -c 'sleep 2; touch /run/part-has-stopped'\n";
+    let mut script = "do systemctl start dbus\n".to_owned();
+    for (name, text) in [
+        ("failing", format!("{oneshot}ExecStop=false\n")),
+        ("tolerant", format!("{oneshot}ExecStop=-false\n")),
+        ("killed", "[Service]\nExecStart=sleep 1000\nExecStop=false\n".to_owned()),
+        ("part", part.to_owned()),
+        ("whole", format!("[Unit]\nWants=part.service\n{oneshot}")),
+    ] {
+        std::fs::write(lab.dir().share().join(format!("{name}.service")), text).unwrap();
+        script += &format!("do cp {}/{name}.service /etc/systemd/system\n", lab::NODE_SHARE);
+    }
+    for name in ["failing", "tolerant", "killed", "whole"] {
+        script += &format!(
+            "register {name} systemd:{name}\nawait 1\nexec {name} start\nawait 1\n\
+             exec {name} stop\nawait 1\n"
+        );
+    }
+    script += "do test -e /run/part-has-stopped && echo $((6 * 7)) has stopped\n";
+    std::fs::write(lab.dir().share().join("stops.talk"), script).unwrap();
+    let transcript = run_client(&client, &lab, 2, &format!("{}/execd", lab::NODE_SHARE));
+    let results = transcript.split("exec_rc=\"").skip(1).map(|rest| &rest[..1]);
+    assert_eq!(String::from_iter(results), "01000000", "{transcript}");
+    assert!(transcript.contains("42 has stopped"), "{transcript}");
+}

@@ -164,6 +164,11 @@ impl Executor {
                 ExecStatus::ErrorFatal,
                 "Required agent or action information missing",
             ),
+            Some(Standard::Service)
+                if self.resources.get(&op.rsc).is_some_and(|it| it.runs_as_unit) =>
+            {
+                return self.launch_unit(now, id, true);
+            }
             Some(Standard::Ocf | Standard::Lsb | Standard::Service) => return self.spawn(now, id),
             Some(Standard::Systemd) => return self.launch_unit(now, id, false),
             None => Outcome::failed(

@@ -180,7 +180,13 @@ impl Executor {
             // Upstream's first poll would have seen this state by now, and counted it as a change.
             op.changed_wall_s = seconds(now);
         }
-        let next_poll = match progress(action.goal, state, settled) {
+        let progress = progress(action.goal, state, settled);
+        if let Some(rsc) = self.resources.get_mut(&op.rsc) {
+            let has_stopped =
+                action.goal == Goal::Stop && matches!(progress, Progress::Completed(_));
+            rsc.runs_as_unit = (rsc.runs_as_unit || was_up) && !has_stopped;
+        }
+        let next_poll = match progress {
             Progress::Completed(outcome) => return self.complete_unit_action(now, id, outcome),
             Progress::Settling => settled_at.unwrap_or(now.mono),
             Progress::Changing => now.mono + poll_delay(action.polls),
@@ -245,6 +251,9 @@ impl Executor {
     /// exists. As upstream, the result is that of a missing script.
     fn report_missing_script(&mut self, now: Now, id: OpId) {
         self.clear_unit_action(id);
+        if let Some(rsc) = self.ops.get(&id).and_then(|op| self.resources.get_mut(&op.rsc)) {
+            rsc.runs_as_unit = false;
+        }
         let missing = ChildEvent::SpawnFailed { errno: 2, found: false };
         self.complete_from_exit(now, id, &missing);
     }

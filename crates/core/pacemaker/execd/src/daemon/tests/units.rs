@@ -172,6 +172,13 @@ fn a_service_without_a_script_falls_back_to_a_unit() {
     assert!(matches!(bench.answer(UnitAnswer::Accepted), UnitVerb::Start { .. }));
     bench.answer(unit_state("active", "notify"));
     assert!(bench.results()[0].contains(" 0/0 "));
+    // A script that appears meanwhile does not replace the running unit.
+    bench.exec("u", "stop", 0);
+    assert!(bench.spawned().is_empty());
+    bench.answer(unit_state("active", "notify"));
+    assert_eq!(bench.answer(UnitAnswer::Accepted), UnitVerb::Stop);
+    bench.answer(unit_state("inactive", "notify"));
+    assert!(bench.results()[0].contains(" 0/0 "));
     bench.exec("u", "monitor", 0);
     let child = bench.spawned().remove(0).child;
     bench.input(Input::Child { child, event: missing });
