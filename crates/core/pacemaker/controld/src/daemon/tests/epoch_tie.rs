@@ -24,6 +24,9 @@ fn requests(rounds: &[[Report; 2]]) -> Vec<String> {
         if let Some((_, rest)) = text.split_once("Keeping that of ") {
             return rest.split('.').next().map(str::to_owned);
         }
+        if text.contains("Taking the configuration of n3, which had no quorum") {
+            return Some("warning".to_owned());
+        }
         let operation = ["cib_bump", "cib_sync"]
             .into_iter()
             .find(|it| text.contains(&format!("cib_op=\"{it}\"")))?;
@@ -51,8 +54,13 @@ fn a_bump_without_effect_is_not_repeated() {
 
 #[test]
 fn otherwise_the_highest_version_wins() {
-    for majority in [(80, 1, "n3", true), (79, 1, "n2", true), (80, 1, "n2", false)] {
+    for majority in [(80, 1, "n3", true), (80, 1, "n2", false)] {
         assert_eq!(requests(&[[majority, MINORITY]]), ["cib_sync n3"], "{majority:?}");
     }
     assert_eq!(requests(&[[(80, 1, "n2", true), (80, 9, "n3", true)]]), ["cib_sync n3"]);
+}
+
+#[test]
+fn a_higher_epoch_without_quorum_wins_with_a_warning() {
+    assert_eq!(requests(&[[(79, 1, "n2", true), MINORITY]]), ["warning", "cib_sync n3"]);
 }

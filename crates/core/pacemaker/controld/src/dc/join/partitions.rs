@@ -70,6 +70,10 @@ impl Partitions {
         all
     }
 
+    fn epochs_of(&self, node: &str) -> Option<&[Option<String>; 2]> {
+        self.0.get(node).map(|report| &report.epochs)
+    }
+
     /// Whether two nodes have reached the same epoch through different changes. A change reaches at
     /// least the partition of its origin, so the last changes of two partitions differ in that.
     fn have_diverged(&self, one: &str, other: &str) -> bool {
@@ -96,6 +100,16 @@ impl DcJoin<'_> {
             return false;
         }
         let quorate = partitions.quorate_instead_of(best, self.nodes);
+        if let Some(host) =
+            quorate.filter(|it| partitions.epochs_of(it) != partitions.epochs_of(best))
+        {
+            let text = format!(
+                "Taking the configuration of {best}, which had no quorum, because its epoch is higher. \
+                 Any changes that {best} has missed are lost; the former configuration is archived \
+                 beside cib.xml on {host}"
+            );
+            self.rt.log(Level::Warning, text);
+        }
         let Some(host) = quorate.filter(|it| partitions.have_diverged(best, it)) else {
             return false;
         };
