@@ -291,8 +291,10 @@ fn count_digits(text: &[u8]) -> usize {
 /// Removes a node from the caches of the controller, the attribute manager and the fencer, and then
 /// from the CIB.
 fn remove(node: &str) -> Result<(), NodeError> {
+    // The daemons read "03" as the ID 3, but the membership and the CIB are compared as text.
+    let id = node.parse::<i64>().ok().filter(|id| *id > 0).map(|id| id.to_string());
+    let (is_id, node) = (id.is_some(), id.as_deref().unwrap_or(node));
     wait_until_left(node)?;
-    let is_id = node.parse::<i64>().is_ok_and(|id| id > 0);
     let label = if is_id { "by ID" } else { node };
     let failed = |store, code| NodeError::Purge { node: label.to_owned(), store, code };
     let mut cib =

@@ -287,7 +287,11 @@ fn line(rng: &mut Rng) -> Vec<String> {
         "-x cib.xml",
     ];
     let flags = ["", "", "", "-c", "-n", "-e", "-f", "-l", "-s", "-f -c"];
-    let parts = [rng.one(&actions), rng.one(&scopes), rng.one(&inputs), rng.one(&flags)];
+    let mut parts = [rng.one(&actions), rng.one(&scopes), rng.one(&inputs), rng.one(&flags)];
+    // Upstream ignores the scope of an erase, and Systole refuses it.
+    if parts[0] == "-E" {
+        parts[1] = "";
+    }
     parts.iter().flat_map(|part| words(part)).collect()
 }
 

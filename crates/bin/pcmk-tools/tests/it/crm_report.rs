@@ -152,6 +152,18 @@ fn a_single_node_report_needs_a_valid_start_time() {
     );
     assert!(!report(&directory, &["archive"]).status.success());
     assert!(!report(&directory, &["-f", "no time"]).status.success());
+    assert!(!report(&directory, &["-S", "-f", "@2", "-t", "@1"]).status.success());
+}
+
+#[test]
+fn a_report_without_any_node_is_an_error() {
+    let directory = ScratchDir::new().expect("a directory");
+    let done = report(&directory, &["-f", "@1", "-n", "n2", "-e", "false"]);
+    assert!(
+        String::from_utf8_lossy(&done.stderr).contains("Nothing could be collected"),
+        "{done:?}"
+    );
+    assert!(!done.status.success());
 }
 
 /// The options that the script passes to getopt(1), each with whether it takes a value.

@@ -181,3 +181,11 @@ fn a_control_character_is_stored_as_an_octal_escape() {
         assert!(did.files["cib.xml"].contains(r#""a\033b""#), "{line}: {did:?}");
     }
 }
+
+#[test]
+fn an_erase_of_one_section_is_refused() {
+    for line in ["cibadmin -E -f -o constraints", "cibadmin -E -f -A //primitive"] {
+        let did = run(&place(CIB), line, "");
+        assert_eq!((did.code, &*did.files["cib.xml"]), (Some(64), CIB), "{line}: {did:?}");
+    }
+}

@@ -74,8 +74,10 @@ fn a_node_is_not_removed_while_it_runs() {
     // The tool fails until the controller accepts connections.
     let members = || shell("crm_node --list || true").matches(" member").count();
     wait_for("two members", Duration::from_secs(60), || members() == 2);
-    let refused = shell("crm_node --force --remove n2 2>&1; echo status $?");
-    assert!(refused.contains("is a member") && refused.ends_with("status 107\n"), "{refused}");
+    for node in ["n2", "02"] {
+        let refused = shell(&format!("crm_node --force --remove {node} 2>&1; echo status $?"));
+        assert!(refused.contains("is a member") && refused.ends_with("status 107\n"), "{refused}");
+    }
     assert_eq!(members(), 2);
     lab.request(&["stop", "2"]).unwrap();
     shell("crm_node --force --remove n2");

@@ -13,6 +13,11 @@ pub(super) enum CibadminError {
          destruction of the cluster, the --force flag is required in order to proceed."
     )]
     ForceRequired,
+    #[error(
+        "cibadmin: --erase always erases the whole CIB, so it takes no --scope or --xpath. To empty \
+         one section, replace it, as in: cibadmin --replace --scope constraints -X '<constraints/>'"
+    )]
+    PartialErase,
     #[error("cibadmin: This command needs input: use --xml-file, --xml-text or --xml-pipe")]
     NoInput,
     #[error("Please supply XML to process with -X, -x or -p")]
@@ -49,7 +54,9 @@ impl CibadminError {
         output.error(&self.to_string());
         match self {
             Self::ForceRequired | Self::RestrictedCaller => ExitCode::UNSAFE,
-            Self::NoInput | Self::NoDigestInput | Self::NoAccessUser => ExitCode::USAGE,
+            Self::NoInput | Self::NoDigestInput | Self::NoAccessUser | Self::PartialErase => {
+                ExitCode::USAGE
+            }
             Self::Unreadable { cause, code, .. } => {
                 output.error(&format!("cibadmin: {cause}"));
                 *code

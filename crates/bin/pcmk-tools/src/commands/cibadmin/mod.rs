@@ -50,6 +50,9 @@ fn execute(args: &CibadminArgs, output: &mut Output) -> Result<ExitCode, Cibadmi
             if modifiers.is_dangerous && !modifiers.force {
                 return Err(CibadminError::ForceRequired);
             }
+            if modifiers.erases_more_than_named(*action) {
+                return Err(CibadminError::PartialErase);
+            }
             let input = read_input(*action, modifiers, &args.output)?;
             match *action {
                 Action::Cib(operation) => {

@@ -183,6 +183,13 @@ impl Modifiers {
         self.call_options.contains(CallOptions::XPATH)
     }
 
+    /// Whether an erase names a part of the CIB. The CIB manager would erase everything.
+    pub(super) fn erases_more_than_named(&self, action: Action) -> bool {
+        let is_whole =
+            matches!(self.section.as_deref(), None | Some("all" | "cib" | "configuration"));
+        matches!(action, Action::Cib(Operation::Erase)) && !is_whole
+    }
+
     /// Whether the action cannot work without XML input.
     pub(super) fn needs_input(&self, action: Action) -> bool {
         use Operation::{Bump, Delete, Erase, Query, Upgrade};

@@ -19,6 +19,7 @@ use crate::cib_source::CibLocation;
 use crate::daemons::attrd::clear_failures;
 use crate::daemons::controller::{Controller, ResourceOperation};
 use crate::output::Output;
+use crate::print::print_error;
 use crate::resources::{BaseNameMatch, find};
 use status::tables::GlibHashTable;
 
@@ -70,6 +71,11 @@ impl<'a> Cleaner<'a> {
         let controller = match CibLocation::without_shadow() {
             CibLocation::File(_) => None,
             CibLocation::Live => {
+                if CibLocation::from_environment() != CibLocation::Live {
+                    print_error(
+                        "crm_resource: Warning: this acts on the live cluster, not on the shadow CIB\n",
+                    );
+                }
                 Some(Controller::connect(TOOL).map_err(CommandError::ConnectController)?)
             }
         };

@@ -144,7 +144,7 @@ impl Shadow<'_> {
     }
 
     fn write_and_activate(&mut self, cib: &Document) -> Result<(), ShadowError> {
-        std::fs::write(&self.file, cib.to_text(Form::FORMATTED)).map_err(|error| {
+        crate::cib_source::save(self.file.as_ref(), cib).map_err(|error| {
             let (name, code) = (self.name.to_owned(), errno::from_io(&error));
             match self.command {
                 Command::Reset => ShadowError::Reset { name, code },
