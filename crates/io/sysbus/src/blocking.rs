@@ -5,9 +5,8 @@ use std::io;
 use std::time::Duration;
 
 use crate::bus::{Bus, CallError, Connection};
-use crate::systemd::{
-    describe, file_state, is_unit_name, load_state, socket, unit_files, unit_name,
-};
+use crate::calls::{describe, file_state, load_state, unit_files};
+use crate::systemd::{is_unit_name, socket, unit_name};
 
 /// Why a query of systemd failed.
 #[derive(Debug, thiserror::Error)]

@@ -13,6 +13,7 @@
 
 mod blocking;
 mod bus;
+mod calls;
 mod drop_in;
 mod message;
 mod remains;

@@ -1,8 +1,8 @@
 //! [EXE-14] Finds what may still be running of a unit that systemd regards as stopped.
 
 use crate::bus::{CallError, Connection};
+use crate::calls::{SERVICE, UNIT, is_unreachable, load, manager, property};
 use crate::message::Value;
-use crate::systemd::{SERVICE, UNIT, is_unreachable, load, manager, property};
 
 /// The state that the executor fails a stop for. A monitor treats it like `failed`.
 const FAILED_STOP: &str = "ExecStop failed";

@@ -35,7 +35,7 @@ const WAIT: Duration = Duration::from_secs(5);
 /// The PBKDF2 iterations of a fingerprint. They slow down the guessing of a key that is only a
 /// passphrase.
 const ITERATIONS: NonZeroU32 = NonZeroU32::new(50_000).unwrap();
-/// Stands in for the digest of an agent that is a systemd unit.
+/// The version of every agent that is a systemd unit, which has no digest.
 const UNIT_VERSION: &str = "unit";
 const SBD_WATCHDOG_DEFAULT: &str = "5";
 

@@ -183,10 +183,42 @@ fn on_light_nodes(mix: &str) {
 }
 
 fn on_full_nodes(mix: &str) {
+    let (lab, _machine) = full(mix);
+    run_lifecycle(&lab, 3);
+}
+
+fn full(mix: &str) -> (Lab, lab::layout::MachineLock) {
     require(Kind::Full);
-    let _machine = lab::layout::MachineLock::acquire().unwrap();
+    let machine = lab::layout::MachineLock::acquire().unwrap();
     let mut spec = spec(3, mix);
     spec.kind = Kind::Full;
     spec.image = Some(lab::image::ensure_built().unwrap());
-    run_lifecycle(&Lab::start(program(), None, spec).unwrap(), 3);
+    (Lab::start(program(), None, spec).unwrap(), machine)
+}
+
+/// [EXE-15] systemd stops a socket only after Pacemaker, which waits for that stop.
+#[test]
+fn full_node_with_a_socket_unit_is_powered_off_without_a_failure() {
+    let (lab, _machine) = full(OURS);
+    let cluster = ServiceCluster::start(&lab, 3);
+    let units = "cd /etc/systemd/system; printf '[Socket]\\nListenStream=/run/door\\n' >door.socket; \
+                 printf '[Service]\\nExecStart=sleep 1000\\n' >door.service";
+    (1..=3).for_each(|node| _ = cluster.run(node, units));
+    cluster.run(
+        1,
+        "cibadmin -C -o resources -X '<primitive id=\"door\" class=\"systemd\" type=\"door.socket\"/>'; \
+         crm_resource --wait --timeout=180; crm_resource --move -r door -N n2; \
+         crm_resource --wait --timeout=180",
+    );
+    let is_active = |node| cluster.succeeds(node, "systemctl is-active -q door.socket");
+    cluster.wait_until("the socket is on n2", || is_active(2));
+    let failures =
+        "grep -E 'door.*Timed Out|will be fenced' /var/log/pacemaker/pacemaker.log; true";
+    cluster.run(2, "systemctl --no-block poweroff");
+    cluster.wait_until("the socket has moved", || is_active(1) || is_active(3));
+    assert_eq!([1, 3].map(|node| cluster.run(node, failures)), ["", ""]);
+    assert_eq!(
+        cluster.run(1, "stonith_admin --history n2 --verbose | grep -c reboot; true").trim(),
+        "0"
+    );
 }

@@ -105,8 +105,7 @@ impl DcJoin<'_> {
         {
             let text = format!(
                 "Taking the configuration of {best}, which had no quorum, because its epoch is higher. \
-                 Any changes that {best} has missed are lost; the former configuration is archived \
-                 beside cib.xml on {host}"
+                 If it lacks changes that were made on {host}, repeat them"
             );
             self.rt.log(Level::Warning, text);
         }
