@@ -38,7 +38,8 @@ impl Notifier {
         Ok(Self { socket: Some((socket, to)) })
     }
 
-    /// Reports a state without blocking. The report is lost if the manager's socket is full.
+    /// Reports a state without blocking. If the manager's socket is full, as it can be at boot, a
+    /// thread delivers `Ready` later, and any other report is lost.
     pub(crate) fn notify(&self, state: ServiceState) {
         let Some((socket, to)) = &self.socket else { return };
         let text = match state {
@@ -49,8 +50,50 @@ impl Notifier {
             }
             ServiceState::Stopping => "STOPPING=1\n".to_string(),
         };
-        if let Err(error) = socket.send_to_addr(text.as_bytes(), to) {
+        let sent = match socket.send_to_addr(text.as_bytes(), to) {
+            // Without this report, the manager would end the daemon after its start timeout.
+            Err(error)
+                if error.kind() == io::ErrorKind::WouldBlock && state == ServiceState::Ready =>
+            {
+                send_later(text, to.clone())
+            }
+            sent => sent.map(drop),
+        };
+        if let Err(error) = sent {
             tracing::warn!("Cannot notify the service manager of state {state:?}: {error}");
         }
+    }
+}
+
+/// Sends a report from a thread, which waits until the manager's socket has room.
+fn send_later(text: String, to: SocketAddr) -> io::Result<()> {
+    let socket = UnixDatagram::unbound()?;
+    let send = move || {
+        if let Err(error) = socket.send_to_addr(text.as_bytes(), &to) {
+            tracing::warn!("Cannot notify the service manager: {error}");
+        }
+    };
+    std::thread::Builder::new().name("notify".into()).spawn(send).map(drop)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+
+    #[test]
+    fn readiness_is_reported_although_the_socket_is_full() {
+        let directory = tempfile::tempdir().unwrap();
+        let manager = UnixDatagram::bind(directory.path().join("notify")).unwrap();
+        let (socket, to) = (UnixDatagram::unbound().unwrap(), manager.local_addr().unwrap());
+        socket.set_nonblocking(true).unwrap();
+        let queued = (0..).take_while(|_| socket.send_to_addr(b"x", &to).is_ok()).count();
+        Notifier { socket: Some((socket, to)) }.notify(ServiceState::Ready);
+
+        manager.set_read_timeout(Some(Duration::from_secs(60))).unwrap();
+        let mut buffer = [0; 16];
+        let lengths = Vec::from_iter((0..=queued).map(|_| manager.recv(&mut buffer).unwrap()));
+        assert_eq!(&buffer[..lengths[queued]], b"READY=1\n");
     }
 }
