@@ -321,6 +321,7 @@ fn a_sync_leaves_every_node_with_its_old_secrets_or_the_new_ones() {
         ("touch /tmp/fails-ssh-n2", 1, "geheim", "new"),
         ("touch /tmp/fails-scp-n2", 1, "geheim", "new"),
         ("rm -r /var/lib/pacemaker/lrm", 105, "geheim", "geheim"),
+        ("rm /var/lib/pacemaker/lrm/secrets/db/*", 105, "geheim", "geheim"),
     ] {
         let last = after_sync(fault);
         assert!(last.contains(&format!("ends with {status}\n")), "{fault}: {last}");

@@ -61,7 +61,9 @@ impl RemoteShell {
     /// Replaces the whole directory of secrets on all nodes that are up. A node keeps its own until
     /// it has a complete copy.
     pub(super) fn sync_all(self, console: &Console, directory: &str) -> Result<(), SecretError> {
-        if !std::fs::read_dir(directory).is_ok_and(|mut entries| entries.next().is_some()) {
+        // A deleted secret leaves the directory of its resource behind.
+        let entries = |path: &Path| std::fs::read_dir(path).into_iter().flatten().flatten();
+        if !entries(directory.as_ref()).any(|rsc| entries(&rsc.path()).next().is_some()) {
             return Err(SecretError::NothingToSync);
         }
         let Some(LivePeers { nodes, display_list }) = live_peers(console)? else { return Ok(()) };
@@ -122,7 +124,12 @@ impl RemoteShell {
                 .arg(format!("{node}:{directory}")),
         };
         command.stdin(Stdio::null());
-        console.run(command)
+        console.run(command)?;
+        // pdcp succeeds even if it could not write a file.
+        match self {
+            Self::Pdsh => self.run(console, node, &[&verification(directory)]),
+            Self::Pssh { .. } | Self::Ssh => Ok(()),
+        }
     }
 
     /// The programs that run a command and that copy files.
@@ -133,6 +140,13 @@ impl RemoteShell {
             Self::Ssh => ["ssh", "scp"],
         }
     }
+}
+
+/// A shell command that fails if a secret below a directory does not match its digest.
+fn verification(directory: &str) -> String {
+    format!(
+        r#"find {directory} -type f ! -name '*.sign' | (while read -r file; do test "$(head -c -1 "$file" | md5sum | cut -c -32)" = "$(cat "$file.sign")" || exit 1; done)"#
+    )
 }
 
 fn select_for_pdsh<'a>(command: &'a mut Command, node: &str) -> &'a mut Command {
@@ -236,4 +250,22 @@ fn stdout_of(program: &str, args: &[&str]) -> Option<String> {
 fn find_program(name: &str) -> Option<PathBuf> {
     let path = std::env::var_os("PATH")?;
     std::env::split_paths(&path).map(|directory| directory.join(name)).find(|file| file.is_file())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_verification_finds_a_damaged_secret() {
+        let directory = compare::based::ScratchDir::new().unwrap();
+        let digest = ha_xml::digest::md5_hex(b"a b") + "\n";
+        std::fs::write(directory.path().join("passwd.sign"), digest).unwrap();
+        for (content, is_intact) in [("a b\n", true), ("\0\0\0\0", false)] {
+            std::fs::write(directory.path().join("passwd"), content).unwrap();
+            let script = verification(directory.path().to_str().unwrap());
+            let status = Command::new("sh").args(["-c", &script]).status().unwrap();
+            assert_eq!(status.success(), is_intact, "{content:?}");
+        }
+    }
 }
