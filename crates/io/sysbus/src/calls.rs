@@ -66,7 +66,11 @@ pub(crate) async fn file_state(bus: &Connection, unit: &str) -> Result<String, C
     string_property(bus, unit, "UnitFileState").await
 }
 
-async fn string_property(bus: &Connection, unit: &str, name: &str) -> Result<String, CallError> {
+pub(crate) async fn string_property(
+    bus: &Connection,
+    unit: &str,
+    name: &str,
+) -> Result<String, CallError> {
     let path = load(bus, unit).await?;
     let values = property(bus, &path, UNIT, name).await?.wait().await?;
     Ok(values.first().and_then(Value::text).unwrap_or_default().to_owned())

@@ -1,11 +1,13 @@
 //! [EXE-14] Finds what may still be running of a unit that systemd regards as stopped.
 
 use crate::bus::{CallError, Connection};
-use crate::calls::{SERVICE, UNIT, is_unreachable, load, manager, property};
+use crate::calls::{SERVICE, UNIT, is_unreachable, manager, property, string_property};
 use crate::message::Value;
 
-/// The state that the executor fails a stop for. A monitor treats it like `failed`.
-const FAILED_STOP: &str = "ExecStop failed";
+/// Two states that systemd does not have. The executor treats them like `failed` and `inactive`,
+/// except in the stop of a unit that was active.
+const FAILED_STOP: &str = "a stop command failed";
+const STOPPING_PARTS: &str = "its parts are stopping";
 
 /// The state to report in place of a unit's `ActiveState`, if the unit has not completely stopped.
 /// `kind` is the `Type` of a service.
@@ -19,12 +21,13 @@ pub(crate) async fn corrected_state(
         if has_leftover_processes(bus, unit, path).await? {
             return Ok(Some("deactivating"));
         }
-        if has_failed_stop_command(bus, path, kind).await? {
+        // The processes of a `oneshot` service, such as containers, are outside its control group.
+        if kind == "oneshot" && has_failed_while_active(bus, path).await? {
             return Ok(Some(FAILED_STOP));
         }
     }
     let is_stopped = matches!(active, "inactive" | "failed");
-    Ok((is_stopped && has_stopping_part(bus, path).await?).then_some("deactivating"))
+    Ok((is_stopped && has_stopping_part(bus, path).await?).then_some(STOPPING_PARTS))
 }
 
 /// Whether systemd has given up on processes of a failed service that its stop should
@@ -55,42 +58,23 @@ async fn has_leftover_processes(
     })
 }
 
-/// Whether an `ExecStop` has failed for a service whose processes systemd does not kill. Those of a
-/// `oneshot` service, such as containers, are usually outside its control group.
-async fn has_failed_stop_command(
-    bus: &Connection,
-    path: &str,
-    kind: &str,
-) -> Result<bool, CallError> {
-    let mode = property(bus, path, SERVICE, "KillMode").await?.wait().await?;
-    if kind != "oneshot" && mode.first().and_then(Value::text) != Some("none") {
-        return Ok(false);
-    }
-    let commands = property(bus, path, SERVICE, "ExecStop").await?.wait().await?;
-    // The status is an exit status or a signal's number, and 0 for a command that has not run.
-    let has_failed = |command: &Value| match command.list() {
-        [_, _, ignores_errors, .., status] => {
-            ignores_errors.number() == Some(0) && status.number() != Some(0)
-        }
-        _ => false,
-    };
-    Ok(commands.first().is_some_and(|all| all.list().iter().any(has_failed)))
+/// Whether a service has become active, and one of its commands has failed afterwards. For a
+/// `oneshot` service, that is a stop command. A reload of systemd erases the commands' own statuses.
+async fn has_failed_while_active(bus: &Connection, path: &str) -> Result<bool, CallError> {
+    let result = property(bus, path, SERVICE, "Result").await?.wait().await?;
+    let began = property(bus, path, UNIT, "InactiveExitTimestampMonotonic").await?.wait().await?;
+    let active = property(bus, path, UNIT, "ActiveEnterTimestampMonotonic").await?.wait().await?;
+    let time = |values: &[Value]| values.first().and_then(Value::number);
+    Ok(result.first().and_then(Value::text) == Some("exit-code") && time(&active) >= time(&began))
 }
 
-/// Whether a unit that is `PartOf=` this one is still stopping. That stop is a job of its own, as
-/// for each database of Debian's `postgresql.service`.
+/// Whether a unit that is `PartOf=` this one is stopping, as each database does after Debian's
+/// `postgresql.service`. A stop that is only queued does not count: it may wait for Pacemaker's end.
 async fn has_stopping_part(bus: &Connection, path: &str) -> Result<bool, CallError> {
     let parts = property(bus, path, UNIT, "ConsistsOf").await?.wait().await?;
     for part in parts.first().map_or(&[][..], Value::list).iter().filter_map(Value::text) {
-        let path = load(bus, part).await?;
-        let job = property(bus, &path, UNIT, "Job").await?.wait().await?;
-        let state = property(bus, &path, UNIT, "ActiveState").await?.wait().await?;
-        let has_job = job.first().and_then(|pair| pair.list().first()?.number()) != Some(0);
-        match state.first().and_then(Value::text) {
-            Some("deactivating") => return Ok(true),
-            // The stop is queued.
-            Some("active") if has_job => return Ok(true),
-            _ => {}
+        if string_property(bus, part, "ActiveState").await? == "deactivating" {
+            return Ok(true);
         }
     }
     Ok(false)

@@ -69,7 +69,7 @@ struct Resource {
     due: VecDeque<OpId>,
     /// The recurring actions that have started at least once, in the order of their first run.
     recurring: Vec<OpId>,
-    /// [EXE-16] The resource has been active as a systemd unit, and has not been stopped since.
+    /// The resource has been active as a systemd unit, and has not been stopped since.
     runs_as_unit: bool,
     /// For a fence device: the state that a probe reports.
     device_state: fencer::DeviceState,

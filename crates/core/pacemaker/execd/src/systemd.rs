@@ -19,8 +19,10 @@ const MAX_SETTLE_TIME: Duration = Duration::from_secs(2);
 /// The longest delay between two polls of a unit that is changing state.
 const MAX_POLL_DELAY: Duration = Duration::from_secs(1);
 const FIRST_POLL_DELAY: Duration = Duration::from_millis(50);
-/// What the driver reports in place of `failed` if only `ExecStop` could have ended the service.
-const FAILED_STOP: &str = "ExecStop failed";
+/// What the driver reports for a failed `oneshot` service that its stop command may not have ended.
+const FAILED_STOP: &str = "a stop command failed";
+/// What it reports for a stopped unit while another one that is `PartOf=` it is stopping.
+const STOPPING_PARTS: &str = "its parts are stopping";
 
 /// What an action must achieve for its unit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -118,10 +120,17 @@ pub(crate) fn progress(goal: Goal, state: &UnitState, settled: bool) -> Progress
         Goal::Start | Goal::Restart if is_active => Progress::Settling,
         Goal::Start | Goal::Restart => completed_with_state(ocf::UNKNOWN_ERROR, state),
         Goal::Stop if is_active => Progress::Changing,
-        Goal::Stop if state.active == FAILED_STOP => {
-            completed_with_state(ocf::UNKNOWN_ERROR, state)
-        }
         Goal::Stop => completed_with_state(ocf::OK, state),
+    }
+}
+
+/// [EXE-14] The progress of the stop of a unit that the executor has seen active, if systemd regards
+/// that unit as stopped although its work may continue.
+pub(crate) fn unfinished_stop(state: &UnitState) -> Option<Progress> {
+    match state.active.as_str() {
+        STOPPING_PARTS => Some(Progress::Changing),
+        FAILED_STOP if !state.has_job => Some(completed_with_state(ocf::UNKNOWN_ERROR, state)),
+        _ => None,
     }
 }
 
@@ -199,7 +208,8 @@ mod tests {
             ("deactivating", ["changing"; 5]),
             ("inactive", ["7", "1", "1", "1", "0"]),
             ("failed", ["7", "1", "1", "1", "0"]),
-            (FAILED_STOP, ["7", "1", "1", "1", "1"]),
+            (FAILED_STOP, ["7", "1", "1", "1", "0"]),
+            (STOPPING_PARTS, ["7", "1", "1", "1", "0"]),
             ("maintenance", ["7", "1", "1", "1", "0"]),
         ];
         for (active, expected) in table {

@@ -196,12 +196,14 @@ fn full(mix: &str) -> (Lab, lab::layout::MachineLock) {
     (Lab::start(program(), None, spec).unwrap(), machine)
 }
 
-/// [EXE-15] systemd stops a socket only after Pacemaker, which waits for that stop.
+/// [EXE-15] systemd stops a socket only after Pacemaker, which waits for that stop. The same holds
+/// for the path unit that is a part of it.
 #[test]
 fn full_node_with_a_socket_unit_is_powered_off_without_a_failure() {
     let (lab, _machine) = full(OURS);
     let cluster = ServiceCluster::start(&lab, 3);
     let units = "cd /etc/systemd/system; printf '[Socket]\\nListenStream=/run/door\\n' >door.socket; \
+                 printf '[Unit]\\nPartOf=door.socket\\n[Path]\\nPathExists=/run/bell\\n' >door.path; \
                  printf '[Service]\\nExecStart=sleep 1000\\n' >door.service";
     (1..=3).for_each(|node| _ = cluster.run(node, units));
     cluster.run(
@@ -214,7 +216,7 @@ fn full_node_with_a_socket_unit_is_powered_off_without_a_failure() {
     cluster.wait_until("the socket is on n2", || is_active(2));
     let failures =
         "grep -E 'door.*Timed Out|will be fenced' /var/log/pacemaker/pacemaker.log; true";
-    cluster.run(2, "systemctl --no-block poweroff");
+    cluster.run(2, "systemctl start door.path; systemctl --no-block poweroff");
     cluster.wait_until("the socket has moved", || is_active(1) || is_active(3));
     assert_eq!([1, 3].map(|node| cluster.run(node, failures)), ["", ""]);
     assert_eq!(

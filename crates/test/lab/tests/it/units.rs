@@ -265,7 +265,7 @@ fn full_stop_covers_the_parts_of_a_unit_and_fails_with_its_command() {
                 ExecStop=sh -c 'sleep 2; touch /run/part-has-stopped'\n";
     let mut script = "do systemctl start dbus\n".to_owned();
     for (name, text) in [
-        ("failing", format!("{oneshot}ExecStop=false\n")),
+        ("failing", format!("{oneshot}ExecStop=false\nExecStopPost=systemctl daemon-reload\n")),
         ("tolerant", format!("{oneshot}ExecStop=-false\n")),
         ("killed", "[Service]\nExecStart=sleep 1000\nExecStop=false\n".to_owned()),
         ("part", part.to_owned()),

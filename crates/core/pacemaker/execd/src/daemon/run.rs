@@ -167,7 +167,7 @@ impl Executor {
             Some(Standard::Service)
                 if self.resources.get(&op.rsc).is_some_and(|it| it.runs_as_unit) =>
             {
-                return self.launch_unit(now, id, true);
+                return self.launch_unit(now, id, false);
             }
             Some(Standard::Ocf | Standard::Lsb | Standard::Service) => return self.spawn(now, id),
             Some(Standard::Systemd) => return self.launch_unit(now, id, false),

@@ -21,7 +21,9 @@ use sansio::edge::{
 use sansio::{Mono, Now};
 
 use super::{Executor, OpId, Timer, seconds};
-use crate::systemd::{Goal, Progress, drop_in, poll_delay, progress, settle_time, unit_name};
+use crate::systemd::{
+    Goal, Progress, drop_in, poll_delay, progress, settle_time, unfinished_stop, unit_name,
+};
 
 /// How long an action retries on a node that may have no systemd at all.
 const UNREACHABLE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -180,11 +182,17 @@ impl Executor {
             // Upstream's first poll would have seen this state by now, and counted it as a change.
             op.changed_wall_s = seconds(now);
         }
-        let progress = progress(action.goal, state, settled);
-        if let Some(rsc) = self.resources.get_mut(&op.rsc) {
-            let has_stopped =
-                action.goal == Goal::Stop && matches!(progress, Progress::Completed(_));
-            rsc.runs_as_unit = (rsc.runs_as_unit || was_up) && !has_stopped;
+        let (is_stop, rsc) = (action.goal == Goal::Stop, self.resources.get_mut(&op.rsc));
+        let was_active = was_up || rsc.as_ref().is_some_and(|rsc| rsc.runs_as_unit);
+        let progress = (unfinished_stop(state).filter(|_| is_stop && was_active))
+            .unwrap_or_else(|| progress(action.goal, state, settled));
+        if let Some(rsc) = rsc {
+            rsc.runs_as_unit =
+                was_active && !(is_stop && matches!(progress, Progress::Completed(_)));
+        }
+        if is_stop && was_up && !state.has_job && action.unit.ends_with(".mount") {
+            // [EXE-15] The file system was busy, so the next call submits the job again.
+            action.accepted_at = None;
         }
         let next_poll = match progress {
             Progress::Completed(outcome) => return self.complete_unit_action(now, id, outcome),
@@ -251,9 +259,6 @@ impl Executor {
     /// exists. As upstream, the result is that of a missing script.
     fn report_missing_script(&mut self, now: Now, id: OpId) {
         self.clear_unit_action(id);
-        if let Some(rsc) = self.ops.get(&id).and_then(|op| self.resources.get_mut(&op.rsc)) {
-            rsc.runs_as_unit = false;
-        }
         let missing = ChildEvent::SpawnFailed { errno: 2, found: false };
         self.complete_from_exit(now, id, &missing);
     }

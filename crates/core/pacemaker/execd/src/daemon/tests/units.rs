@@ -175,7 +175,6 @@ fn a_service_without_a_script_falls_back_to_a_unit() {
     // A script that appears meanwhile does not replace the running unit.
     bench.exec("u", "stop", 0);
     assert!(bench.spawned().is_empty());
-    bench.answer(unit_state("active", "notify"));
     assert_eq!(bench.answer(UnitAnswer::Accepted), UnitVerb::Stop);
     bench.answer(unit_state("inactive", "notify"));
     assert!(bench.results()[0].contains(" 0/0 "));
@@ -197,5 +196,40 @@ fn a_probe_waits_for_a_queued_start() {
     bench.answer_for(10, &UnitAnswer::State(queued));
     assert!(bench.results().is_empty());
     bench.answer(unit_state("active", "simple"));
+    assert!(bench.results()[0].contains(" 0/0 "));
+}
+
+/// [EXE-14]
+#[test]
+fn only_the_stop_of_an_active_unit_waits_for_its_parts_and_fails_with_its_command() {
+    for (before, after, expected) in [
+        ("active", "its parts are stopping", None),
+        ("active", "a stop command failed", Some(" 1/0 ")),
+        ("its parts are stopping", "its parts are stopping", Some(" 0/0 ")),
+        ("a stop command failed", "a stop command failed", Some(" 0/0 ")),
+    ] {
+        let mut bench = Bench::unit("web");
+        bench.exec("u", "monitor", 0);
+        bench.answer(unit_state(before, "oneshot"));
+        assert_eq!(bench.results().len(), 1, "{before}");
+        bench.exec("u", "stop", 0);
+        bench.answer(UnitAnswer::Accepted);
+        bench.answer(unit_state(after, "oneshot"));
+        let results = bench.results();
+        assert_eq!(results.len(), usize::from(expected.is_some()), "{before}, {after}");
+        assert!(results.concat().contains(expected.unwrap_or_default()), "{results:?}");
+    }
+}
+
+/// [EXE-15]
+#[test]
+fn a_busy_mount_is_stopped_again() {
+    let mut bench = Bench::unit("srv.mount");
+    bench.exec("u", "stop", 0);
+    bench.answer(UnitAnswer::Accepted);
+    bench.answer(unit_state("active", ""));
+    bench.advance(50);
+    assert_eq!(bench.answer(UnitAnswer::Accepted), UnitVerb::Stop);
+    bench.answer(unit_state("inactive", ""));
     assert!(bench.results()[0].contains(" 0/0 "));
 }
