@@ -82,6 +82,8 @@ const LINES: &[&str] = &[
     "cibsecret -C stash db user",
     "cibsecret -C unstash db user",
     "cibsecret -C delete db user",
+    // Systole's sync needs at least one secret.
+    "cibsecret -C set other key kept",
     "cibsecret sync",
     // One of three nodes is down, and then two.
     "printf 'n1\\nn2\\nn3\\n' >/tmp/nodes",

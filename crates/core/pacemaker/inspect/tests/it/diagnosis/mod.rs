@@ -223,7 +223,8 @@ fn an_expired_lease_is_one_warning() {
 fn remote_nodes_are_no_cause_of_a_connection_that_cannot_start() {
     let cib = "<cib have-quorum='1' dc-uuid='1'><configuration><crm_config/><nodes><node id='1' \
         uname='n1'/></nodes><resources><primitive id='far' class='ocf' provider='pacemaker' \
-        type='remote'/></resources><constraints><rsc_location id='ban' rsc='far' node='n1' \
+        type='remote'/><primitive id='power' class='stonith' type='fence_x'/></resources>\
+        <constraints><rsc_location id='ban' rsc='far' node='n1' \
         score='-INFINITY'/></constraints></configuration><status><node_state id='1' uname='n1' \
         in_ccm='5' crmd='5' join='member' expected='member'/></status></cib>";
     let diagnosis = diagnose(&Document::parse(cib.as_bytes()).unwrap());
