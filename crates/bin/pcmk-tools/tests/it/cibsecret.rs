@@ -329,6 +329,7 @@ fn a_sync_leaves_every_node_with_its_old_secrets_or_the_new_ones() {
         assert!(last.contains(&format!("ends with {status}\n")), "{fault}: {last}");
         assert!(last.contains(&format!("/n2/secrets/db/passwd:{on_n2}\n")), "{fault}: {last}");
         assert!(last.contains(&format!("/n3/secrets/db/passwd:{on_n3}\n")), "{fault}: {last}");
+        assert!(!last.contains("secrets.new"), "{fault}: {last}");
         assert_eq!(last.contains("node n2 was not updated"), status == 1, "{fault}: {last}");
     }
 }

@@ -76,7 +76,10 @@ impl RemoteShell {
         );
         update_each(console, &nodes, |node| {
             self.run(console, node, &[&prepare])?;
-            self.copy(console, node, &staging, &[directory])?;
+            self.copy(console, node, &staging, &[directory]).inspect_err(|_| {
+                // A partial copy would outlast the deletion of its secrets.
+                let _ = self.run(console, node, &["rm", "-rf", &staging]);
+            })?;
             self.run(console, node, &[&replace])
         })
     }
