@@ -51,6 +51,16 @@ pub(crate) async fn property(
     bus.send(&call).await
 }
 
+/// Whether the unit at this path has a queued or running job.
+pub(crate) async fn has_job(bus: &Connection, path: &str) -> Result<bool, CallError> {
+    Ok(names_job(&property(bus, path, UNIT, "Job").await?.wait().await?))
+}
+
+/// Whether a value of the property `Job` has a job's number, which is otherwise 0.
+pub(crate) fn names_job(job: &[Value]) -> bool {
+    job.first().and_then(|pair| pair.list().first()?.number()).is_some_and(|number| number != 0)
+}
+
 /// A unit's `Description`.
 pub(crate) async fn describe(bus: &Connection, unit: &str) -> Result<String, CallError> {
     string_property(bus, unit, "Description").await

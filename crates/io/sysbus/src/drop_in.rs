@@ -12,7 +12,12 @@ pub const DROP_IN: &str = "50-pacemaker.conf";
 ///
 /// [EXE-15] Pacemaker 2.1.5 appends `.service` even to an agent whose name has a suffix. The drop-in
 /// then links to the file under that name, so that a stop after a rollback removes it.
-pub(crate) fn write(drop_ins: &Path, unit: &str, text: &str) -> io::Result<bool> {
+pub(crate) fn write(
+    drop_ins: &Path,
+    unit: &str,
+    text: &str,
+    type_has_suffix: bool,
+) -> io::Result<bool> {
     let directory = unit_directory(drop_ins, unit);
     if std::fs::read(directory.join(DROP_IN)).is_ok_and(|current| current == text.as_bytes()) {
         return Ok(false);
@@ -21,7 +26,7 @@ pub(crate) fn write(drop_ins: &Path, unit: &str, text: &str) -> io::Result<bool>
         std::fs::File::create_new(path)?.write_all(text.as_bytes())?;
         set_mode(path, 0o644)
     };
-    if described_agent(text) == Some(unit) {
+    if type_has_suffix {
         let upstream_name = format!("{unit}.service");
         replace_in(&unit_directory(drop_ins, &upstream_name), write_text)?;
         let target = unit_directory("..".as_ref(), &upstream_name).join(DROP_IN);
@@ -36,11 +41,6 @@ pub(crate) fn write(drop_ins: &Path, unit: &str, text: &str) -> io::Result<bool>
 pub(crate) fn remove(drop_ins: &Path, unit: &str) -> io::Result<bool> {
     remove_from(&unit_directory(drop_ins, &format!("{unit}.service")))?;
     remove_from(&unit_directory(drop_ins, unit))
-}
-
-/// The agent that the last word of a drop-in's description names.
-fn described_agent(text: &str) -> Option<&str> {
-    text.lines().find(|line| line.starts_with("Description="))?.rsplit(' ').next()
 }
 
 /// Replaces the drop-in of a directory with what `create` makes at a temporary path.
@@ -87,9 +87,9 @@ mod tests {
         let temporary = tempfile::tempdir().expect("a temporary directory");
         let root = temporary.path().join("system");
         let file = root.join("x.service.d").join(DROP_IN);
-        assert!(write(&root, "x.service", "[Unit]\n").expect("written"));
-        assert!(!write(&root, "x.service", "[Unit]\n").expect("the same"));
-        assert!(write(&root, "x.service", "[Unit]\n#\n").expect("another"));
+        assert!(write(&root, "x.service", "[Unit]\n", false).expect("written"));
+        assert!(!write(&root, "x.service", "[Unit]\n", false).expect("the same"));
+        assert!(write(&root, "x.service", "[Unit]\n#\n", false).expect("another"));
         assert_eq!(std::fs::read_to_string(&file).expect("there"), "[Unit]\n#\n");
         assert!(remove(&root, "x.service").expect("removed"));
         assert!(!remove(&root, "x.service").expect("not there"));
@@ -99,15 +99,15 @@ mod tests {
     #[test]
     fn the_drop_in_of_an_agent_with_a_suffix_ends_with_the_file_that_upstream_removes() {
         let temporary = tempfile::tempdir().expect("a temporary directory");
-        let (root, text) = (temporary.path(), "Description=Cluster Controlled x.mount\n");
+        let (root, text) = (temporary.path(), "[Unit]\n");
         let file = root.join("x.mount.d").join(DROP_IN);
         for _ in 0..2 {
-            assert!(write(root, "x.mount", text).expect("written"));
+            assert!(write(root, "x.mount", text, true).expect("written"));
             assert_eq!(std::fs::read_to_string(&file).expect("there"), text);
             std::fs::remove_file(root.join("x.mount.service.d").join(DROP_IN)).expect("removed");
             assert!(!file.exists());
         }
-        assert!(write(root, "x.mount", text).expect("written"));
+        assert!(write(root, "x.mount", text, true).expect("written"));
         assert!(remove(root, "x.mount").expect("removed"));
         assert_eq!(std::fs::read_dir(root).expect("listed").count(), 0);
     }

@@ -1,33 +1,34 @@
 //! [EXE-14] Finds what may still be running of a unit that systemd regards as stopped.
 
+use sansio::edge::UnitRemains;
+
 use crate::bus::{CallError, Connection};
-use crate::calls::{SERVICE, UNIT, is_unreachable, manager, property, string_property};
+use crate::calls::{
+    SERVICE, UNIT, has_job, is_unreachable, load, manager, property, string_property,
+};
 use crate::message::Value;
 
-/// Two states that systemd does not have. The executor treats them like `failed` and `inactive`,
-/// except in the stop of a unit that was active.
-const FAILED_STOP: &str = "a stop command failed";
-const STOPPING_PARTS: &str = "its parts are stopping";
+/// The units that can contain this executor.
+const PACEMAKER_UNITS: [&str; 2] = ["pacemaker.service", "pacemaker_remote.service"];
 
-/// The state to report in place of a unit's `ActiveState`, if the unit has not completely stopped.
-/// `kind` is the `Type` of a service.
-pub(crate) async fn corrected_state(
+/// `active` is the unit's `ActiveState`, and `kind` is the `Type` of a service.
+pub(crate) async fn find(
     bus: &Connection,
     (unit, path): (&str, &str),
     active: &str,
     kind: Option<&str>,
-) -> Result<Option<&'static str>, CallError> {
+) -> Result<Option<UnitRemains>, CallError> {
     if let Some(kind) = kind.filter(|_| active == "failed") {
         if has_leftover_processes(bus, unit, path).await? {
-            return Ok(Some("deactivating"));
+            return Ok(Some(UnitRemains::Processes));
         }
         // The processes of a `oneshot` service, such as containers, are outside its control group.
         if kind == "oneshot" && has_failed_while_active(bus, path).await? {
-            return Ok(Some(FAILED_STOP));
+            return Ok(Some(UnitRemains::FailedStop));
         }
     }
     let is_stopped = matches!(active, "inactive" | "failed");
-    Ok((is_stopped && has_stopping_part(bus, path).await?).then_some(STOPPING_PARTS))
+    Ok((is_stopped && has_stopping_part(bus, path).await?).then_some(UnitRemains::StoppingPart))
 }
 
 /// Whether systemd has given up on processes of a failed service that its stop should
@@ -69,11 +70,26 @@ async fn has_failed_while_active(bus: &Connection, path: &str) -> Result<bool, C
 }
 
 /// Whether a unit that is `PartOf=` this one is stopping, as each database does after Debian's
-/// `postgresql.service`. A stop that is only queued does not count: it may wait for Pacemaker's end.
+/// `postgresql.service`, or waits for its queued stop.
 async fn has_stopping_part(bus: &Connection, path: &str) -> Result<bool, CallError> {
     let parts = property(bus, path, UNIT, "ConsistsOf").await?.wait().await?;
+    let mut has_queued_stop = false;
     for part in parts.first().map_or(&[][..], Value::list).iter().filter_map(Value::text) {
-        if string_property(bus, part, "ActiveState").await? == "deactivating" {
+        // The job is read first, so that a stop that begins between the two calls is noticed.
+        let is_queued = has_job(bus, &load(bus, part).await?).await?;
+        match string_property(bus, part, "ActiveState").await?.as_str() {
+            "deactivating" => return Ok(true),
+            "active" => has_queued_stop |= is_queued,
+            _ => {}
+        }
+    }
+    // While Pacemaker is stopping, the queued stop may be waiting for Pacemaker's end.
+    Ok(has_queued_stop && !is_pacemaker_stopping(bus).await?)
+}
+
+async fn is_pacemaker_stopping(bus: &Connection) -> Result<bool, CallError> {
+    for unit in PACEMAKER_UNITS {
+        if has_job(bus, &load(bus, unit).await?).await? {
             return Ok(true);
         }
     }

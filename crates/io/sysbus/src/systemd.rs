@@ -6,8 +6,8 @@ use sansio::edge::{UnitAnswer, UnitCall, UnitError, UnitState, UnitVerb};
 
 use crate::bus::{Bus, CallError, Connection};
 use crate::calls::{
-    INVALID_NAME, SERVICE, UNIT, is_shutting_down, is_unreachable, load, manager, needs_reload,
-    property, reload,
+    INVALID_NAME, SERVICE, UNIT, is_shutting_down, is_unreachable, load, load_state, manager,
+    names_job, needs_reload, property, reload,
 };
 use crate::message::Value;
 use crate::{drop_in, remains};
@@ -75,7 +75,9 @@ impl Systemd {
         }
         let result = match verb {
             UnitVerb::Status => self.unit_state(&unit).await.map(UnitAnswer::State),
-            UnitVerb::Start { drop_in } => self.start(&unit, &drop_in).await,
+            UnitVerb::Start { drop_in, type_has_suffix } => {
+                self.start(&unit, &drop_in, type_has_suffix).await
+            }
             UnitVerb::Stop => self.stop(&unit).await,
             UnitVerb::Restart => self.restart(&unit).await,
         };
@@ -96,30 +98,35 @@ impl Systemd {
             None
         };
         let text = |values: Vec<Value>| values.first().and_then(Value::text).map(str::to_owned);
-        let job = job.wait().await?;
-        let job = job.first().and_then(|pair| pair.list().first()?.number());
+        let has_job = names_job(&job.wait().await?);
         let active = text(active.wait().await?).unwrap_or_default();
         let kind = match kind {
             Some(kind) => text(kind.wait().await?),
             None => None,
         };
         let (load, description) = (load.wait().await?, description.wait().await?);
-        let corrected =
-            remains::corrected_state(&bus, (unit, &path), &active, kind.as_deref()).await?;
+        let remains = remains::find(&bus, (unit, &path), &active, kind.as_deref()).await?;
         Ok(UnitState {
             load: text(load).unwrap_or_default(),
-            has_job: job.is_some_and(|number| number != 0),
-            active: corrected.map_or(active, str::to_owned),
+            has_job,
+            active,
+            remains,
             description: text(description).unwrap_or_default(),
             kind: kind.unwrap_or_default(),
         })
     }
 
-    async fn start(&self, unit: &str, drop_in: &str) -> Result<UnitAnswer, CallError> {
+    async fn start(
+        &self,
+        unit: &str,
+        drop_in: &str,
+        type_has_suffix: bool,
+    ) -> Result<UnitAnswer, CallError> {
         let bus = self.bus.connection().await?;
         // Load first, so that a unit that systemd rejects gets no drop-in.
         let path = load(&bus, unit).await?;
-        let changed = drop_in::write(&self.drop_ins, unit, drop_in).unwrap_or_else(|error| {
+        let written = drop_in::write(&self.drop_ins, unit, drop_in, type_has_suffix);
+        let changed = written.unwrap_or_else(|error| {
             // Start anyway, as Pacemaker does. The drop-in's ordering matters only at shutdown.
             tracing::error!("Cannot write the drop-in of systemd unit {unit}: {error}");
             false
@@ -127,7 +134,13 @@ impl Systemd {
         if changed || needs_reload(&bus, &path).await? {
             reload(&bus, unit).await?;
         }
-        queue_job(&bus, "StartUnit", unit).await
+        match queue_job(&bus, "StartUnit", unit).await.map_err(to_refusal) {
+            // systemd gives the same error for a unit that this one requires.
+            Err(UnitError::NoSuchUnit(text)) if load_state(&bus, unit).await? == "loaded" => {
+                Ok(UnitAnswer::Refused(UnitError::MissingDependency(text)))
+            }
+            result => Ok(result.unwrap_or_else(UnitAnswer::Refused)),
+        }
     }
 
     async fn stop(&self, unit: &str) -> Result<UnitAnswer, CallError> {

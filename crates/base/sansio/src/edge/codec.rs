@@ -10,7 +10,8 @@ use crate::wire::{Malformed, Reader, Writer};
 use super::{
     Channel, Child, ChildEvent, ChildOutput, Conn, Credentials, DialError, FileEntry, FileError,
     FileStepResult, FilesFailed, FilesId, FilesOutcome, Frame, Input, Link, ListenerId,
-    MachineLoad, PersistId, ProcessEvent, ProcessId, UnitAnswer, UnitError, UnitId, UnitState,
+    MachineLoad, PersistId, ProcessEvent, ProcessId, UnitAnswer, UnitError, UnitId, UnitRemains,
+    UnitState,
 };
 use crate::{Elided, JobId, NoJob, Record, RecordError};
 
@@ -216,8 +217,19 @@ fn put_unit(w: &mut Writer, id: UnitId, answer: &UnitAnswer) -> &'static str {
     w.u64(id.0);
     match answer {
         UnitAnswer::State(state) => {
-            let UnitState { load, active, kind, has_job, description } = state;
-            w.u8(0).text(load).text(active).text(kind).u8((*has_job).into()).text(description)
+            let UnitState { load, active, kind, has_job, description, remains } = state;
+            let reply_type = match remains {
+                None => 0,
+                Some(UnitRemains::Processes) => 8,
+                Some(UnitRemains::FailedStop) => 9,
+                Some(UnitRemains::StoppingPart) => 10,
+            };
+            w.u8(reply_type)
+                .text(load)
+                .text(active)
+                .text(kind)
+                .u8((*has_job).into())
+                .text(description)
         }
         UnitAnswer::Accepted => w.u8(1),
         UnitAnswer::Refused(UnitError::Unreachable(why)) => w.u8(2).text(why),
@@ -225,6 +237,7 @@ fn put_unit(w: &mut Writer, id: UnitId, answer: &UnitAnswer) -> &'static str {
         UnitAnswer::Refused(UnitError::NoSuchUnit(why)) => w.u8(4).text(why),
         UnitAnswer::Refused(UnitError::Other(why)) => w.u8(5).text(why),
         UnitAnswer::Refused(UnitError::InvalidName(why)) => w.u8(6).text(why),
+        UnitAnswer::Refused(UnitError::MissingDependency(why)) => w.u8(7).text(why),
     };
     "unit"
 }
@@ -394,21 +407,33 @@ fn read_process(r: &mut Reader<'_>) -> Result<ProcessEvent, Malformed> {
 
 fn read_unit_answer(r: &mut Reader<'_>) -> Result<UnitAnswer, Malformed> {
     Ok(match r.u8("a unit reply type")? {
-        0 => UnitAnswer::State(UnitState {
-            load: read_text(r)?,
-            active: read_text(r)?,
-            kind: read_text(r)?,
-            has_job: r.u8("a flag")? != 0,
-            description: read_text(r)?,
-        }),
+        0 => read_unit_state(r, None)?,
         1 => UnitAnswer::Accepted,
         2 => UnitAnswer::Refused(UnitError::Unreachable(read_text(r)?)),
         3 => UnitAnswer::Refused(UnitError::Timeout),
         4 => UnitAnswer::Refused(UnitError::NoSuchUnit(read_text(r)?)),
         5 => UnitAnswer::Refused(UnitError::Other(read_text(r)?)),
         6 => UnitAnswer::Refused(UnitError::InvalidName(read_text(r)?)),
-        _ => return Err(r.refuse("a unit reply type from 0 to 6")),
+        7 => UnitAnswer::Refused(UnitError::MissingDependency(read_text(r)?)),
+        8 => read_unit_state(r, Some(UnitRemains::Processes))?,
+        9 => read_unit_state(r, Some(UnitRemains::FailedStop))?,
+        10 => read_unit_state(r, Some(UnitRemains::StoppingPart))?,
+        _ => return Err(r.refuse("a unit reply type from 0 to 10")),
     })
+}
+
+fn read_unit_state(
+    r: &mut Reader<'_>,
+    remains: Option<UnitRemains>,
+) -> Result<UnitAnswer, Malformed> {
+    Ok(UnitAnswer::State(UnitState {
+        load: read_text(r)?,
+        active: read_text(r)?,
+        kind: read_text(r)?,
+        has_job: r.u8("a flag")? != 0,
+        description: read_text(r)?,
+        remains,
+    }))
 }
 
 fn read_counters(r: &mut Reader<'_>) -> Result<Vec<(String, u64)>, Malformed> {

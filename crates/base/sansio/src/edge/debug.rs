@@ -189,7 +189,7 @@ impl Debug for UnitVerb {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         match self {
             Self::Status => f.write_str("Look"),
-            Self::Start { drop_in } => named(f, "Start", &[("drop_in", drop_in)]),
+            Self::Start { drop_in, .. } => named(f, "Start", &[("drop_in", drop_in)]),
             Self::Stop => f.write_str("Stop"),
             Self::Restart => f.write_str("Restart"),
         }
@@ -203,6 +203,7 @@ impl Debug for UnitError {
             Self::Timeout => f.write_str("NoAnswer"),
             Self::InvalidName(value) => tuple(f, "NoName", value),
             Self::NoSuchUnit(value) => tuple(f, "NoSuchUnit", value),
+            Self::MissingDependency(value) => tuple(f, "MissingDependency", value),
             Self::Other(value) => tuple(f, "Other", value),
         }
     }

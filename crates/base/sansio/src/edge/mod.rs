@@ -36,7 +36,7 @@ pub use network::{KeyStep, Link, NetworkCommand, Tap};
 pub use output::{Level, Output};
 pub use processes::{Account, Launch, ProcessCommand, ProcessEvent, ProcessId};
 pub use stream::{DialError, ListenerId, Security};
-pub use units::{UnitAnswer, UnitCall, UnitError, UnitId, UnitState, UnitVerb};
+pub use units::{UnitAnswer, UnitCall, UnitError, UnitId, UnitRemains, UnitState, UnitVerb};
 
 /// A daemon's outermost core: it uses [`Input`] and [`Output`] and can be recorded, so any driver
 /// can run it.

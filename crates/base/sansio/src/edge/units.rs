@@ -24,6 +24,8 @@ pub enum UnitVerb {
         /// The content of the cluster's drop-in file for the unit. The driver replaces any earlier
         /// one, and has the service manager load it before the start.
         drop_in: String,
+        /// Whether the resource's type is the unit's full name, as in `systemd:srv.mount`.
+        type_has_suffix: bool,
     },
     /// Stop the unit and remove the cluster's drop-in file.
     Stop,
@@ -53,6 +55,18 @@ pub struct UnitState {
     /// Whether a job for the unit is queued or running.
     pub has_job: bool,
     pub description: String,
+    pub remains: Option<UnitRemains>,
+}
+
+/// What may still be running of a unit that the service manager regards as stopped.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum UnitRemains {
+    /// Processes that the stop should have ended.
+    Processes,
+    /// Whatever a failed stop command should have ended.
+    FailedStop,
+    /// A unit that is `PartOf=` this one, and whose stop has not completed.
+    StoppingPart,
 }
 
 /// Why a [`UnitCall`] failed. The strings are error messages for the log.
@@ -65,6 +79,8 @@ pub enum UnitError {
     /// The name is not a valid unit name.
     InvalidName(String),
     NoSuchUnit(String),
+    /// The unit exists, but one that it requires does not.
+    MissingDependency(String),
     /// Any other error that the service manager returned.
     Other(String),
 }

@@ -70,7 +70,7 @@ struct Resource {
     /// The recurring actions that have started at least once, in the order of their first run.
     recurring: Vec<OpId>,
     /// The resource has been active as a systemd unit, and has not been stopped since.
-    runs_as_unit: bool,
+    unit_was_active: bool,
     /// For a fence device: the state that a probe reports.
     device_state: fencer::DeviceState,
 }

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use agents::standard::Outcome;
 use pcmk_types::{Task, ocf};
-use sansio::edge::UnitState;
+use sansio::edge::{UnitRemains, UnitState};
 use sansio::mutant;
 
 /// The unit types that a resource can name. Any other name is a service without its suffix.
@@ -19,10 +19,6 @@ const MAX_SETTLE_TIME: Duration = Duration::from_secs(2);
 /// The longest delay between two polls of a unit that is changing state.
 const MAX_POLL_DELAY: Duration = Duration::from_secs(1);
 const FIRST_POLL_DELAY: Duration = Duration::from_millis(50);
-/// What the driver reports for a failed `oneshot` service that its stop command may not have ended.
-const FAILED_STOP: &str = "a stop command failed";
-/// What it reports for a stopped unit while another one that is `PartOf=` it is stopping.
-const STOPPING_PARTS: &str = "its parts are stopping";
 
 /// What an action must achieve for its unit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -86,20 +82,36 @@ pub(crate) enum Progress {
     Changing,
     /// The service is active, so poll again when [`settle_time`] has passed.
     Settling,
+    /// The job has ended without effect, so submit it again.
+    NeedsNewJob,
+}
+
+/// What the executor knows about a unit besides its state.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct UnitContext<'a> {
+    pub(crate) name: &'a str,
+    /// Whether [`settle_time`] has passed since systemd accepted the job.
+    pub(crate) has_settled: bool,
+    /// Whether the executor has seen the unit active since its last stop.
+    pub(crate) was_active: bool,
+}
+
+pub(crate) fn is_active(state: &UnitState) -> bool {
+    matches!(state.active.as_str(), "active" | "reloading" | "refreshing")
 }
 
 /// [EXE-14] Decides whether an action on a unit has completed. An accepted job proves nothing.
 ///
 /// A start succeeds when the unit is active. If only its process shows that, it must also have
-/// `settled`, that is, stayed active for a while. A stop succeeds when the unit is inactive and has
-/// no pending job.
-pub(crate) fn progress(goal: Goal, state: &UnitState, settled: bool) -> Progress {
+/// stayed active for a while. A stop succeeds when the unit is inactive and has no pending job.
+pub(crate) fn progress(goal: Goal, state: &UnitState, unit: UnitContext<'_>) -> Progress {
     if mutant::active("EXE-14/remove") && !goal.is_query() {
         return Progress::Completed(Outcome::done(ocf::OK));
     }
-    let is_active = matches!(state.active.as_str(), "active" | "reloading" | "refreshing");
+    let is_active = is_active(state);
     let is_taken_as_stopped = mutant::active("EXE-14/weaken") && goal == Goal::Stop && !is_active;
-    let is_changing = matches!(state.active.as_str(), "activating" | "deactivating");
+    let is_changing = matches!(state.active.as_str(), "activating" | "deactivating")
+        || state.remains == Some(UnitRemains::Processes);
     let awaits_job = match goal {
         // The job is not the executor's, and may wait indefinitely.
         Goal::Status => false,
@@ -114,23 +126,25 @@ pub(crate) fn progress(goal: Goal, state: &UnitState, settled: bool) -> Progress
     match goal {
         Goal::Status | Goal::Probe if is_active => Progress::Completed(Outcome::done(ocf::OK)),
         Goal::Status | Goal::Probe => completed_with_state(ocf::NOT_RUNNING, state),
-        Goal::Start | Goal::Restart if is_active && (settled || !may_die_at_once(state)) => {
-            Progress::Completed(Outcome::done(ocf::OK))
+        Goal::Start | Goal::Restart if !is_active => {
+            completed_with_state(ocf::UNKNOWN_ERROR, state)
         }
-        Goal::Start | Goal::Restart if is_active => Progress::Settling,
-        Goal::Start | Goal::Restart => completed_with_state(ocf::UNKNOWN_ERROR, state),
+        Goal::Start | Goal::Restart if may_die_at_once(state) && !unit.has_settled => {
+            Progress::Settling
+        }
+        Goal::Start | Goal::Restart => Progress::Completed(Outcome::done(ocf::OK)),
+        // [EXE-15] The file system was busy.
+        Goal::Stop if is_active && unit.name.ends_with(".mount") => Progress::NeedsNewJob,
         Goal::Stop if is_active => Progress::Changing,
-        Goal::Stop => completed_with_state(ocf::OK, state),
-    }
-}
-
-/// [EXE-14] The progress of the stop of a unit that the executor has seen active, if systemd regards
-/// that unit as stopped although its work may continue.
-pub(crate) fn unfinished_stop(state: &UnitState) -> Option<Progress> {
-    match state.active.as_str() {
-        STOPPING_PARTS => Some(Progress::Changing),
-        FAILED_STOP if !state.has_job => Some(completed_with_state(ocf::UNKNOWN_ERROR, state)),
-        _ => None,
+        // The remains of a unit that was not active are not from this resource's start.
+        Goal::Stop => match state.remains.filter(|_| unit.was_active) {
+            Some(UnitRemains::StoppingPart) => Progress::Changing,
+            Some(UnitRemains::FailedStop) => {
+                let reason = Some("a stop command failed".to_owned());
+                Progress::Completed(Outcome { reason, ..Outcome::done(ocf::UNKNOWN_ERROR) })
+            }
+            Some(UnitRemains::Processes) | None => completed_with_state(ocf::OK, state),
+        },
     }
 }
 
@@ -190,10 +204,12 @@ mod tests {
     }
 
     fn describe(goal: Goal, state: &UnitState, settled: bool) -> String {
-        match progress(goal, state, settled) {
+        let unit = UnitContext { name: "x.service", has_settled: settled, was_active: false };
+        match progress(goal, state, unit) {
             Progress::Completed(outcome) => format!("{}", outcome.exit),
             Progress::Changing => "changing".into(),
             Progress::Settling => "settling".into(),
+            Progress::NeedsNewJob => "new job".into(),
         }
     }
 
@@ -208,8 +224,6 @@ mod tests {
             ("deactivating", ["changing"; 5]),
             ("inactive", ["7", "1", "1", "1", "0"]),
             ("failed", ["7", "1", "1", "1", "0"]),
-            (FAILED_STOP, ["7", "1", "1", "1", "0"]),
-            (STOPPING_PARTS, ["7", "1", "1", "1", "0"]),
             ("maintenance", ["7", "1", "1", "1", "0"]),
         ];
         for (active, expected) in table {
@@ -223,6 +237,10 @@ mod tests {
             ];
             assert_eq!(found, expected, "{active}");
         }
+        let remains = Some(UnitRemains::Processes);
+        let with_processes = UnitState { remains, ..state("failed", "simple", false) };
+        assert_eq!(describe(Goal::Stop, &with_processes, true), "changing");
+        assert_eq!(describe(Goal::Probe, &with_processes, true), "changing");
         // While a job is pending, a start or stop is incomplete in any state.
         let with_job = state("inactive", "simple", true);
         assert_eq!(describe(Goal::Start, &with_job, true), "changing");

@@ -270,20 +270,31 @@ fn full_stop_covers_the_parts_of_a_unit_and_fails_with_its_command() {
         ("killed", "[Service]\nExecStart=sleep 1000\nExecStop=false\n".to_owned()),
         ("part", part.to_owned()),
         ("whole", format!("[Unit]\nWants=part.service\n{oneshot}")),
+        // The stop of `database` stays queued until `pool` has stopped.
+        ("database", part.replace("whole", "wrapper").replace("part-has", "database-has")),
+        (
+            "pool",
+            format!(
+                "[Unit]\nRequires=database.service\nAfter=database.service\n{oneshot}ExecStop=sleep 2\n"
+            ),
+        ),
+        ("wrapper", format!("[Unit]\nWants=pool.service\n{oneshot}")),
     ] {
         std::fs::write(lab.dir().share().join(format!("{name}.service")), text).unwrap();
         script += &format!("do cp {}/{name}.service /etc/systemd/system\n", lab::NODE_SHARE);
     }
-    for name in ["failing", "tolerant", "killed", "whole"] {
+    for name in ["failing", "tolerant", "killed", "whole", "wrapper"] {
         script += &format!(
             "register {name} systemd:{name}\nawait 1\nexec {name} start\nawait 1\n\
-             exec {name} stop\nawait 1\n"
+             exec {name} stop\nawait 1\n\
+             do echo after {name}: $(cd /run; ls | grep has-stopped)\n"
         );
     }
-    script += "do test -e /run/part-has-stopped && echo $((6 * 7)) has stopped\n";
     std::fs::write(lab.dir().share().join("stops.talk"), script).unwrap();
     let transcript = run_client(&client, &lab, 2, &format!("{}/execd", lab::NODE_SHARE));
     let results = transcript.split("exec_rc=\"").skip(1).map(|rest| &rest[..1]);
-    assert_eq!(String::from_iter(results), "01000000", "{transcript}");
-    assert!(transcript.contains("42 has stopped"), "{transcript}");
+    assert_eq!(String::from_iter(results), "0100000000", "{transcript}");
+    for expected in ["after whole: part-has-stopped", "after wrapper: database-has-stopped"] {
+        assert!(transcript.contains(expected), "{transcript}");
+    }
 }

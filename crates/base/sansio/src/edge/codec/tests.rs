@@ -76,8 +76,13 @@ fn unit_and_process_samples() -> Vec<Input<u64>> {
                 kind: "notify".into(),
                 has_job: true,
                 description: "a service".into(),
+                remains: None,
             }),
         },
+        unit_with(UnitRemains::Processes),
+        unit_with(UnitRemains::FailedStop),
+        unit_with(UnitRemains::StoppingPart),
+        unit(UnitError::MissingDependency("absent".into())),
         Input::Unit { id: UnitId(1), answer: UnitAnswer::Accepted },
         Input::Process(ProcessEvent::Running { process: ProcessId(1), pid: 77 }),
         Input::Process(ProcessEvent::NotStarted { process: ProcessId(2), errno: 2 }),
@@ -106,6 +111,11 @@ fn stream_samples() -> Vec<Input<u64>> {
         Input::Incoming { conn, listener: id, address: "::1".into() },
         Input::Frame { conn, frame: Frame::stream(7, "<x/>") },
     ]
+}
+
+fn unit_with(remains: UnitRemains) -> Input<u64> {
+    let state = UnitState { remains: Some(remains), ..UnitState::default() };
+    Input::Unit { id: UnitId(9), answer: UnitAnswer::State(state) }
 }
 
 fn unit(refusal: UnitError) -> Input<u64> {

@@ -165,7 +165,7 @@ impl Executor {
                 "Required agent or action information missing",
             ),
             Some(Standard::Service)
-                if self.resources.get(&op.rsc).is_some_and(|it| it.runs_as_unit) =>
+                if self.resources.get(&op.rsc).is_some_and(|it| it.unit_was_active) =>
             {
                 return self.launch_unit(now, id, false);
             }

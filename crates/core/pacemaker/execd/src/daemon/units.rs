@@ -22,7 +22,7 @@ use sansio::{Mono, Now};
 
 use super::{Executor, OpId, Timer, seconds};
 use crate::systemd::{
-    Goal, Progress, drop_in, poll_delay, progress, settle_time, unfinished_stop, unit_name,
+    Goal, Progress, UnitContext, drop_in, is_active, poll_delay, progress, settle_time, unit_name,
 };
 
 /// How long an action retries on a node that may have no systemd at all.
@@ -96,7 +96,10 @@ impl Executor {
         let verb = match action.goal {
             _ if action.accepted_at.is_some() || action.may_be_script => UnitVerb::Status,
             Goal::Status | Goal::Probe => UnitVerb::Status,
-            Goal::Start => UnitVerb::Start { drop_in: drop_in(agent, &action.unit) },
+            Goal::Start => UnitVerb::Start {
+                drop_in: drop_in(agent, &action.unit),
+                type_has_suffix: *agent == action.unit,
+            },
             Goal::Stop => UnitVerb::Stop,
             Goal::Restart => UnitVerb::Restart,
         };
@@ -147,6 +150,9 @@ impl Executor {
             UnitAnswer::Refused(UnitError::NoSuchUnit(message)) => {
                 self.on_no_such_unit(now, id, &message);
             }
+            UnitAnswer::Refused(UnitError::MissingDependency(message)) => {
+                self.fail_as_not_installed(now, id, &format!("cannot start: {message}"));
+            }
             UnitAnswer::Refused(UnitError::Other(message)) => {
                 self.log(Level::Warning, format!("{}: {message}", self.unit_label(id)));
                 let reason = format!("Unable to invoke systemd DBus method: {message}");
@@ -176,28 +182,27 @@ impl Executor {
             }
         }
         let settled_at = action.accepted_at.map(|accepted_at| accepted_at + settle);
-        let settled = settled_at.is_some_and(|at| at <= now.mono);
-        let was_up = matches!(state.active.as_str(), "active" | "reloading" | "refreshing");
-        if !was_up && (settled || action.goal == Goal::Stop) {
+        let has_settled = settled_at.is_some_and(|at| at <= now.mono);
+        if !is_active(state) && (has_settled || action.goal == Goal::Stop) {
             // Upstream's first poll would have seen this state by now, and counted it as a change.
             op.changed_wall_s = seconds(now);
         }
-        let (is_stop, rsc) = (action.goal == Goal::Stop, self.resources.get_mut(&op.rsc));
-        let was_active = was_up || rsc.as_ref().is_some_and(|rsc| rsc.runs_as_unit);
-        let progress = (unfinished_stop(state).filter(|_| is_stop && was_active))
-            .unwrap_or_else(|| progress(action.goal, state, settled));
+        let rsc = self.resources.get_mut(&op.rsc);
+        let was_active = is_active(state) || rsc.as_ref().is_some_and(|it| it.unit_was_active);
+        let unit = UnitContext { name: &action.unit, has_settled, was_active };
+        let progress = progress(action.goal, state, unit);
         if let Some(rsc) = rsc {
-            rsc.runs_as_unit =
-                was_active && !(is_stop && matches!(progress, Progress::Completed(_)));
-        }
-        if is_stop && was_up && !state.has_job && action.unit.ends_with(".mount") {
-            // [EXE-15] The file system was busy, so the next call submits the job again.
-            action.accepted_at = None;
+            let ends_stop = action.goal == Goal::Stop && matches!(progress, Progress::Completed(_));
+            rsc.unit_was_active = was_active && !ends_stop;
         }
         let next_poll = match progress {
             Progress::Completed(outcome) => return self.complete_unit_action(now, id, outcome),
             Progress::Settling => settled_at.unwrap_or(now.mono),
             Progress::Changing => now.mono + poll_delay(action.polls),
+            Progress::NeedsNewJob => {
+                action.accepted_at = None;
+                now.mono + poll_delay(action.polls)
+            }
         };
         action.polls += 1;
         self.arm(next_poll, Timer::UnitPoll(id));
@@ -235,11 +240,13 @@ impl Executor {
             action.accepted_at = Some(now.mono);
             return self.send_unit_call(now, id);
         }
-        // systemd gives the same error for a unit that this one requires.
-        let reason = match message.split_whitespace().any(|word| word == action.unit) {
-            true => format!("systemd unit {} not found", op.agent.name),
-            false => format!("systemd unit {} cannot start: {message}", op.agent.name),
-        };
+        self.fail_as_not_installed(now, id, "not found");
+    }
+
+    /// `problem` continues an exit reason that begins with the unit's name.
+    fn fail_as_not_installed(&mut self, now: Now, id: OpId, problem: &str) {
+        let Some(op) = self.ops.get(&id) else { return };
+        let reason = format!("systemd unit {} {problem}", op.agent.name);
         let failed = Outcome::failed(ocf::NOT_INSTALLED, ExecStatus::NotInstalled, reason);
         self.complete_unit_action(now, id, failed);
     }

@@ -1,6 +1,8 @@
 //! Actions on units, with a scripted systemd.
 
-use sansio::edge::{Input, Output, UnitAnswer, UnitCall, UnitError, UnitId, UnitState, UnitVerb};
+use sansio::edge::{
+    Input, Output, UnitAnswer, UnitCall, UnitError, UnitId, UnitRemains, UnitState, UnitVerb,
+};
 
 use super::Bench;
 
@@ -64,7 +66,7 @@ fn a_start_ends_when_the_unit_is_up() {
     let mut bench = Bench::unit("web");
     bench.exec("u", "start", 0);
     let verb = bench.answer(UnitAnswer::Accepted);
-    assert!(matches!(verb, UnitVerb::Start { drop_in } if drop_in.contains("Restart=no")));
+    assert!(matches!(verb, UnitVerb::Start { drop_in, .. } if drop_in.contains("Restart=no")));
     bench.answer(unit_state("activating", "notify"));
     assert!(bench.results().is_empty() && bench.unit_calls().is_empty(), "it looks too often");
     bench.advance(50);
@@ -202,21 +204,24 @@ fn a_probe_waits_for_a_queued_start() {
 /// [EXE-14]
 #[test]
 fn only_the_stop_of_an_active_unit_waits_for_its_parts_and_fails_with_its_command() {
-    for (before, after, expected) in [
-        ("active", "its parts are stopping", None),
-        ("active", "a stop command failed", Some(" 1/0 ")),
-        ("its parts are stopping", "its parts are stopping", Some(" 0/0 ")),
-        ("a stop command failed", "a stop command failed", Some(" 0/0 ")),
+    for (was_active, remains, expected) in [
+        (true, UnitRemains::StoppingPart, None),
+        (true, UnitRemains::FailedStop, Some(" 1/0 ")),
+        (false, UnitRemains::StoppingPart, Some(" 0/0 ")),
+        (false, UnitRemains::FailedStop, Some(" 0/0 ")),
     ] {
+        let state =
+            UnitState { active: "failed".into(), remains: Some(remains), ..UnitState::default() };
+        let stopped = UnitAnswer::State(state);
         let mut bench = Bench::unit("web");
         bench.exec("u", "monitor", 0);
-        bench.answer(unit_state(before, "oneshot"));
-        assert_eq!(bench.results().len(), 1, "{before}");
+        bench.answer(if was_active { unit_state("active", "oneshot") } else { stopped.clone() });
+        assert_eq!(bench.results().len(), 1, "{remains:?}");
         bench.exec("u", "stop", 0);
         bench.answer(UnitAnswer::Accepted);
-        bench.answer(unit_state(after, "oneshot"));
+        bench.answer(stopped);
         let results = bench.results();
-        assert_eq!(results.len(), usize::from(expected.is_some()), "{before}, {after}");
+        assert_eq!(results.len(), usize::from(expected.is_some()), "{was_active}, {remains:?}");
         assert!(results.concat().contains(expected.unwrap_or_default()), "{results:?}");
     }
 }
