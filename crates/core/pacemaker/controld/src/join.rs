@@ -10,6 +10,7 @@ use sansio::mutant;
 use crate::dc::throttle::Throttle;
 use crate::executors::Executors;
 use crate::fsm::{Fsm, State};
+use crate::inquorate_changes::InquorateChanges;
 use crate::links::attrd::AttrdLink;
 use crate::links::cib::{CibLink, CibReply, CibRequest, Purpose};
 use crate::message::{CrmMessage, Header, system};
@@ -30,6 +31,8 @@ pub(crate) const WAS_FENCED: &str = "was_fenced";
 pub(crate) const IS_COMPLETE: &str = "history_is_complete";
 /// In a join request: whether the node has had quorum ever since its last join.
 pub(crate) const KEPT_QUORUM: &str = "kept_quorum";
+/// In a join request: [`InquorateChanges::base_epoch`].
+pub(crate) const BASE_EPOCH: &str = "inquorate_since_epoch";
 /// In a join request: the [`Revocations`] of a node that has joined before.
 pub(crate) const REVOKED_TICKETS: &str = "revoked_tickets";
 
@@ -44,6 +47,7 @@ pub(crate) struct JoinState {
     standby_ids: Option<(String, String)>,
     /// What the next join request reports.
     revocations: Revocations,
+    pub(crate) inquorate_changes: InquorateChanges,
 }
 
 impl JoinState {
@@ -176,6 +180,9 @@ impl MemberJoin<'_> {
             .with(crate::probe_queue::SUPPORTED, "true")
             .with(FEATURE_LIMIT, &self.fsm.max_feature_set().to_string())
             .with(KEPT_QUORUM, &self.nodes.has_kept_quorum().to_string());
+        if let Some(epoch) = self.state.inquorate_changes.base_epoch() {
+            request = request.with(BASE_EPOCH, &epoch.to_string());
+        }
         if !self.state.revocations.is_empty() {
             request = request.with(REVOKED_TICKETS, &self.state.revocations.to_string());
         }
@@ -204,6 +211,9 @@ impl MemberJoin<'_> {
         }
         self.fsm.settle_feature_set();
         self.nodes.note_join();
+        if self.nodes.is_quorate() {
+            self.state.inquorate_changes.clear();
+        }
         let (name, feature_set) = (self.nodes.local_name(), self.fsm.feature_set().to_string());
         self.attrd.set(self.rt, name, "#feature-set", Some(&feature_set));
         let is_complete = self.state.has_joined.to_string();

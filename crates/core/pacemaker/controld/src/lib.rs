@@ -31,6 +31,7 @@ mod dc;
 mod election;
 mod executors;
 mod fsm;
+mod inquorate_changes;
 mod join;
 mod journal;
 mod links;

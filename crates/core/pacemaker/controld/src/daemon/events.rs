@@ -183,7 +183,7 @@ impl Controller {
             Purpose::CrashInput => self.scheduler().on_crash_input(reply),
             Purpose::ExpectedStates => self.dc_join().on_expected_states(reply),
             Purpose::JoinedNodes => self.dc_join().on_joined_nodes(reply),
-            Purpose::EpochTie => {
+            Purpose::RaisedEpoch => {
                 let restart = self.dc_join().on_epoch_raised(reply);
                 self.restart_round_if(restart.as_ref());
             }
@@ -237,6 +237,7 @@ impl Controller {
 
     fn on_cib_change(&mut self, notification: NodeRef<'_>) {
         let diff = CibDiff::read(notification, self.cib.has_refresh_notifications());
+        self.join.inquorate_changes.on_change(notification, self.nodes.is_quorate());
         if diff.changes_options {
             Options::query(&mut self.rt, &mut self.cib);
         }

@@ -2,7 +2,6 @@
 
 mod claims;
 mod deltas;
-mod epoch_tie;
 mod fenced;
 mod graphs;
 mod hostile;
@@ -10,6 +9,7 @@ mod kit;
 mod level;
 mod missed_failures;
 mod partition;
+mod partition_changes;
 mod probe_queue;
 mod remote;
 mod results;

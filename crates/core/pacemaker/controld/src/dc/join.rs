@@ -49,8 +49,8 @@ pub(crate) struct JoinRound {
     partitions: Partitions,
     /// The call ID and the node of the query of ticket states for which the sync waits.
     ticket_query: Option<(i32, String)>,
-    /// The tie for which a node was asked to raise its epoch since the last sync.
-    epoch_tie: Option<partitions::Tie>,
+    /// The conflict for which a node was asked to raise its epoch since the last sync.
+    conflict: Option<partitions::Conflict>,
     /// The end of `join-integration-timeout`.
     deadline: Mono,
     /// Nodes that got an offer although they were fenced.

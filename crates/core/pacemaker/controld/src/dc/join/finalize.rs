@@ -58,7 +58,7 @@ impl DcJoin<'_> {
             return None;
         }
         let from = self.round.admission.best_node().unwrap_or(self.nodes.local_name()).to_owned();
-        if self.break_epoch_tie(&from) {
+        if self.prefer_quorate_changes(&from) {
             self.set_step(Finalizing::Syncing);
             return None;
         }
@@ -69,6 +69,7 @@ impl DcJoin<'_> {
             self.rt.log(Level::Info, text);
             return Some(RestartRound);
         }
+        self.log_lost_changes(&from);
         let level = if self.nodes.is_local(&from) { Level::Debug } else { Level::Notice };
         let text = format!("Finalizing join-{round} for {count} nodes (sync'ing CIB from {from})");
         self.rt.log(level, text);
@@ -93,7 +94,7 @@ impl DcJoin<'_> {
         if !reply.is_ok() {
             return self.on_sync_failed(from, reply);
         }
-        (self.round.sync_retries, self.round.epoch_tie) = (0, None);
+        (self.round.sync_retries, self.round.conflict) = (0, None);
         self.restore_feature_set();
         if !self.nodes.is_local(from) {
             // [CTRL-3] That CIB may describe the DC of another partition.

@@ -1,7 +1,6 @@
-//! [CTRL-82] Keeps the configuration of the quorate partition if both partitions made as many changes.
+//! [CTRL-82] Keeps the configuration of the quorate partition if both partitions have changed it.
 //!
-//! Their CIBs then have the same epoch, and `num_updates` only tells which partition had more status
-//! changes afterwards.
+//! The versions alone only tell which partition had more changes.
 
 use std::collections::BTreeMap;
 
@@ -12,11 +11,12 @@ use sansio::edge::Level;
 
 use super::{DcJoin, RestartRound};
 use crate::fsm::State;
-use crate::join::{KEPT_QUORUM, REVOKED_TICKETS};
+use crate::join::{BASE_EPOCH, KEPT_QUORUM, REVOKED_TICKETS};
 use crate::links::cib::{CibReply, CibRequest, Purpose};
 use crate::message::data;
 use crate::nodes::{JoinPhase, Nodes};
 use crate::revocations::Revocations;
+use crate::xml::{element, number};
 
 /// What a join request says about the partition in which its node has been.
 #[derive(Debug)]
@@ -24,15 +24,23 @@ struct Report {
     has_kept_quorum: bool,
     /// The text form of its [`Revocations`].
     revoked: String,
-    /// `admin_epoch` and `epoch`
-    epochs: [Option<String>; 2],
+    admin_epoch: u64,
+    epoch: u64,
+    /// The `epoch` after which every change was made without quorum.
+    base_epoch: Option<u64>,
     /// The node that requested the last change of the configuration.
     origin: Option<String>,
 }
 
-/// A node of each of two partitions that have reached the same epoch through different changes.
+impl Report {
+    fn version(&self) -> (u64, u64) {
+        (self.admin_epoch, self.epoch)
+    }
+}
+
+/// A node of each of two partitions that have both changed the configuration.
 #[derive(Debug)]
-pub(super) struct Tie {
+pub(super) struct Conflict {
     quorate: String,
     inquorate: String,
 }
@@ -44,10 +52,16 @@ pub(super) struct Partitions(BTreeMap<String, Report>);
 impl Partitions {
     pub(super) fn record(&mut self, node: &str, request: NodeRef<'_>) {
         let Some(has_kept_quorum) = request.attr(KEPT_QUORUM).map(is_true) else { return };
-        let value = |name| data(request)?.attr(name).map(str::to_owned);
-        let (epochs, origin) = (["admin_epoch", "epoch"].map(value), value("update-origin"));
-        let revoked = request.attr(REVOKED_TICKETS).unwrap_or_default().to_owned();
-        self.0.insert(node.to_owned(), Report { has_kept_quorum, revoked, epochs, origin });
+        let counter = |name| data(request).and_then(|it| number(it, name)).unwrap_or(0);
+        let report = Report {
+            has_kept_quorum,
+            revoked: request.attr(REVOKED_TICKETS).unwrap_or_default().to_owned(),
+            admin_epoch: counter("admin_epoch"),
+            epoch: counter("epoch"),
+            base_epoch: number(request, BASE_EPOCH),
+            origin: data(request).and_then(|it| it.attr("update-origin")).map(str::to_owned),
+        };
+        self.0.insert(node.to_owned(), report);
     }
 
     /// A node that has kept quorum, if `source` has not. A round lasts until the next election, so
@@ -70,64 +84,80 @@ impl Partitions {
         all
     }
 
-    fn epochs_of(&self, node: &str) -> Option<&[Option<String>; 2]> {
-        self.0.get(node).map(|report| &report.epochs)
-    }
-
-    /// Whether two nodes have reached the same epoch through different changes. A change reaches at
-    /// least the partition of its origin, so the last changes of two partitions differ in that.
-    fn have_diverged(&self, one: &str, other: &str) -> bool {
-        let reports = self.0.get(one).zip(self.0.get(other));
-        reports.is_some_and(|(one, other)| one.epochs == other.epochs && one.origin != other.origin)
+    /// Whether `quorate` has a change that `best` lacks. A higher `admin_epoch` overrides that.
+    fn have_diverged(&self, best: &Report, quorate: &Report) -> bool {
+        // A change reaches at least the partition of its origin, so the last changes of two
+        // partitions differ in that.
+        if best.version() == quorate.version() {
+            return best.origin != quorate.origin;
+        }
+        // A node that has received the changes in a sync does not know when they were made.
+        let copies =
+            self.0.values().filter(|it| it.version() == best.version() && it.origin == best.origin);
+        let base_epoch = copies.filter_map(|it| it.base_epoch).min();
+        best.admin_epoch == quorate.admin_epoch && base_epoch.is_some_and(|it| it < quorate.epoch)
     }
 }
 
 impl DcJoin<'_> {
-    /// Raises the epoch on one quorate node, if only `num_updates` makes `best` win against it.
-    /// Nodes refuse a CIB with a lower version, so the DC cannot simply sync the quorate one.
-    /// Returns whether the sync must wait for the reply. The repeated round logs who has won.
-    pub(super) fn break_epoch_tie(&mut self, best: &str) -> bool {
+    /// Raises the epoch on one quorate node above that of `best`, if both have changed the
+    /// configuration. Nodes refuse a CIB with a lower version, so the DC cannot simply sync the
+    /// quorate one. Returns whether the sync must wait for the reply.
+    pub(super) fn prefer_quorate_changes(&mut self, best: &str) -> bool {
         let partitions = &self.round.partitions;
-        if let Some(tie) = &self.round.epoch_tie {
-            let is_quorate = partitions.0.get(best).is_some_and(|it| it.has_kept_quorum);
-            let (had, loser) =
-                if is_quorate { ("had", &tie.inquorate) } else { ("had no", &tie.quorate) };
+        let quorate = partitions.quorate_instead_of(best, self.nodes);
+        let Some(host) = quorate.filter(|_| self.round.conflict.is_none()) else { return false };
+        if !partitions.have_diverged(&partitions.0[best], &partitions.0[host]) {
+            return false;
+        }
+        let epoch = partitions.0[best].epoch.saturating_add(1).to_string();
+        self.rt.log(
+            Level::Info,
+            format!("Raising the epoch on {host} to {epoch}, above that of {best}"),
+        );
+        // A node never replies to another node's change, so a query shows when it is done.
+        let root = element("cib", &[("epoch", &epoch)]);
+        let update = CibRequest { host: Some(host), ..CibRequest::modify("cib", &root) };
+        self.cib.send_without_reply(self.rt, update);
+        let query = CibRequest { host: Some(host), ..CibRequest::new(Operation::Query) };
+        self.cib.send(self.rt, query.with(CallOptions::NO_CHILDREN), Purpose::RaisedEpoch);
+        self.round.conflict =
+            Some(Conflict { quorate: host.to_owned(), inquorate: best.to_owned() });
+        true
+    }
+
+    /// Warns if the sync from `source` can discard changes.
+    pub(super) fn log_lost_changes(&mut self, source: &str) {
+        let partitions = &self.round.partitions;
+        if let Some(conflict) = &self.round.conflict {
+            let is_quorate = partitions.0.get(source).is_some_and(|it| it.has_kept_quorum);
+            let (had, loser) = if is_quorate {
+                ("had", &conflict.inquorate)
+            } else {
+                ("had no", &conflict.quorate)
+            };
             let text = format!(
-                "The configuration was changed in two partitions. Keeping that of {best}, which \
+                "The configuration was changed in two partitions. Keeping that of {source}, which \
                  {had} quorum. Repeat the changes that were made on {loser}, if they are still needed"
             );
             self.rt.log(Level::Warning, text);
-            return false;
-        }
-        let quorate = partitions.quorate_instead_of(best, self.nodes);
-        if let Some(host) =
-            quorate.filter(|it| partitions.epochs_of(it) != partitions.epochs_of(best))
+        } else if let Some(host) = partitions.quorate_instead_of(source, self.nodes)
+            && partitions.0[host].version() != partitions.0[source].version()
         {
             let text = format!(
-                "Taking the configuration of {best}, which had no quorum, because its epoch is higher. \
+                "Taking the configuration of {source}, which had no quorum, because its epoch is higher. \
                  If it lacks changes that were made on {host}, repeat them"
             );
             self.rt.log(Level::Warning, text);
         }
-        let Some(host) = quorate.filter(|it| partitions.have_diverged(best, it)) else {
-            return false;
-        };
-        self.rt
-            .log(Level::Info, format!("Raising the epoch on {host}, because {best} has the same"));
-        // A node never replies to another node's change, so a query shows when it is done.
-        let request = |operation| CibRequest { host: Some(host), ..CibRequest::new(operation) };
-        self.cib.send_without_reply(self.rt, request(Operation::Bump));
-        let query = request(Operation::Query).with(CallOptions::NO_CHILDREN);
-        self.cib.send(self.rt, query, Purpose::EpochTie);
-        self.round.epoch_tie = Some(Tie { quorate: host.to_owned(), inquorate: best.to_owned() });
-        true
     }
 
     /// Repeats the round, in which the nodes report their versions again. After a failure, the
     /// highest version wins.
     pub(crate) fn on_epoch_raised(&mut self, reply: &CibReply) -> Option<RestartRound> {
         if !reply.is_ok() {
-            self.rt.log(Level::Warning, format!("{} failed: {}", Purpose::EpochTie, reply.error()));
+            self.rt
+                .log(Level::Warning, format!("{} failed: {}", Purpose::RaisedEpoch, reply.error()));
         }
         let is_joining = matches!(self.fsm.state(), State::Integration | State::Finalizing(_));
         is_joining.then_some(RestartRound)

@@ -29,7 +29,7 @@ pub(crate) enum Purpose {
     /// Query the ticket states that the cluster is to get, before this node's CIB is sent.
     Tickets(String),
     /// Query the version of a node that was asked to raise its epoch.
-    EpochTie,
+    RaisedEpoch,
     /// Send the CIB of this node to all nodes.
     Sync(String),
     /// Write the resource histories of these nodes, which have joined.
@@ -78,7 +78,7 @@ impl Purpose {
             Self::ExpectedStates
             | Self::DcOptions
             | Self::Tickets(_)
-            | Self::EpochTie
+            | Self::RaisedEpoch
             | Self::Sync(_)
             | Self::RaiseFeatureSet
             | Self::History(_)
@@ -106,7 +106,7 @@ impl fmt::Display for Purpose {
             Self::SchedulerInput => f.write_str("Query of the scheduler input"),
             Self::CrashInput => f.write_str("Query of the CIB after the scheduler disconnected"),
             Self::ExpectedStates => f.write_str("Query of the expected node states"),
-            Self::EpochTie => f.write_str("Query of the quorate partition's epoch"),
+            Self::RaisedEpoch => f.write_str("Query of the quorate partition's epoch"),
             Self::Sync(from) => write!(f, "Sync of the CIB from {from}"),
             Self::History(nodes) => {
                 write!(f, "Update of the resource history of {}", nodes.join(", "))
