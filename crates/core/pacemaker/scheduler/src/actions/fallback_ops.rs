@@ -58,8 +58,10 @@ fn monitor_blocked_promotions(cluster: &mut Cluster, unpromoted_ops: Vec<Unpromo
             .latest_action(rsc, &Task::Demote, None)
             .filter(|idx| belongs_in_graph(cluster, *idx));
         let is_blocked = |idx: ActionIdx| !cluster.actions[idx].is(ActionFlags::RUNNABLE);
-        if !cluster.latest_action(rsc, &Task::Promote, node).is_some_and(is_blocked)
-            || (is_blocked(start) && !(is_active && is_kept_from(cluster, rsc, &Task::Stop)))
+        let runs_unpromoted = (is_active && stays_as_it_is(cluster, rsc))
+            || (cluster.latest_action(rsc, &Task::Promote, node).is_some_and(is_blocked)
+                && (!is_blocked(start) || (is_active && is_kept_from(cluster, rsc, &Task::Stop))));
+        if !runs_unpromoted
             || (cluster[rsc].running_on.is_empty()
                 && !(cluster.verdict.is_planned && belongs_in_graph(cluster, start)))
             || !cluster[rsc].is(RscFlags::MANAGED)
@@ -90,6 +92,22 @@ fn monitor_blocked_promotions(cluster: &mut Cluster, unpromoted_ops: Vec<Unpromo
         cluster.actions.set_flag(monitor, ActionFlags::OPTIONAL, continues);
         order_after_connection(cluster, monitor);
     }
+}
+
+/// Whether the graph neither promotes nor stops an instance, and no earlier action can. An asymmetric
+/// order makes the actions that it prevents optional, so they do not count as blocked.
+fn stays_as_it_is(cluster: &Cluster, rsc: RscIdx) -> bool {
+    let [node] = cluster[rsc].running_on[..] else { return false };
+    let is_in_graph = |task| {
+        cluster
+            .latest_action(rsc, task, Some(node))
+            .is_some_and(|idx| belongs_in_graph(cluster, idx))
+    };
+    cluster.verdict.is_planned
+        && cluster[rsc].assigned_node() == Some(node)
+        && cluster[rsc].pending_task.is_none()
+        && !cluster.is_claimed_on(rsc, node)
+        && ![Task::Promote, Task::Stop].iter().any(is_in_graph)
 }
 
 /// [SCHED-66] Starts the missing operations of a resource whose stop or demotion is blocked.

@@ -29,8 +29,11 @@ impl Plan {
             if let Some(promote) = self.unrunnable(rsc, &Task::Promote) {
                 return Some(("cannot be promoted", self.blocker(rsc, promote)));
             }
-            if !is_promoted && !self.quorate && self.required(rsc, &Task::Promote).is_none() {
-                return Some(("cannot be promoted", causes::no_quorum()));
+            if !is_promoted && self.required(rsc, &Task::Promote).is_none() {
+                let promote = self.latest_action(rsc, &Task::Promote, resource.assigned_node());
+                let blocker = promote.filter(|_| self.quorate).map(|it| self.blocker(rsc, it));
+                let cause = blocker.or_else(|| (!self.quorate).then(causes::no_quorum));
+                return Some(("cannot be promoted", cause.unwrap_or_default()));
             }
             let kept = self.withheld_switchover(rsc).or_else(|| self.awaited_score(rsc));
             if let Some(cause) = kept.filter(|_| is_promoted) {

@@ -132,6 +132,32 @@ fn an_instance_whose_stop_and_promotion_are_blocked_keeps_its_monitor() {
     assert_eq!(monitors(&small(PLANNED)), [""; 0]);
 }
 
+/// [SCHED-21] Without quorum, the instance's stop waits for one on a lost node.
+#[test]
+fn an_instance_that_an_asymmetric_order_keeps_unpromoted_keeps_its_monitor() {
+    let ops = "<operations><op id='u' name='monitor' interval='2s'/></operations>";
+    let meta = [("promotable", "true"), ("clone-max", "1")];
+    let order = "<rsc_order id='o' first='base' first-action='stop' then='dbs' then-action='stop' \
+        symmetrical='false'/>";
+    let small = |status| {
+        TestCluster::of(2)
+            .fencing()
+            .option("enable-startup-probes", "false")
+            .without_quorum()
+            .resource("<primitive id='f' class='stonith' type='fence_x'/>")
+            .primitive("base", &[], "")
+            .resource(&collective("clone", "dbs", &meta, &primitive("db", &[], ops)))
+            .constraint(order)
+            .attribute(0, "master-db", "5")
+            .history(0, monitored("start", 2000, 0))
+            .ran(1, "base", "start", 0)
+            .state(1, LOST)
+            .status(status)
+    };
+    assert_eq!(monitors(&small("")), ["db_monitor_2000 one"], "upstream cancels it");
+    assert_eq!(monitors(&small(PLANNED)), [""; 0]);
+}
+
 /// [SCHED-21] The host of the connection has been fenced.
 #[test]
 fn the_monitor_of_a_blocked_promotion_waits_for_the_connection() {
