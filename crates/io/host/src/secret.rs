@@ -8,7 +8,9 @@ mod private;
 
 use std::fmt::Write;
 use std::io::{self, BufRead, BufReader, Read};
+use std::os::unix::fs::MetadataExt;
 use std::path::Path;
+use std::time::{Duration, Instant, UNIX_EPOCH};
 
 use md5::{Digest, Md5};
 
@@ -17,6 +19,9 @@ pub use self::private::is_private;
 
 /// The size limit of a value, in bytes. Linux limits an environment variable to 128 KiB.
 const MAX_VALUE_BYTES: usize = 64 << 10;
+/// How long the two files of a secret may disagree while it is being replaced.
+const UPDATE_TIME: Duration = Duration::from_secs(1);
+const RETRY_DELAY: Duration = Duration::from_millis(10);
 
 /// Why a secret cannot be used. No message contains the value.
 #[derive(Debug, thiserror::Error)]
@@ -33,9 +38,41 @@ pub enum SecretError {
 
 /// Reads the secret in `file`, and verifies it against the digest in `file.sign`.
 ///
+/// `cibsecret` replaces the two files one after the other, so this blocks for up to a second if
+/// they disagree and one of them has just changed.
+///
 /// # Errors
 /// Either file is unreadable, empty or too long, or the digest does not match.
 pub fn read(file: &str) -> Result<Vec<u8>, SecretError> {
+    let deadline = Instant::now() + UPDATE_TIME;
+    loop {
+        match read_once(file) {
+            Err(SecretError::ChecksumMismatch { .. } | SecretError::Empty { .. })
+                if Instant::now() < deadline && has_just_changed(file) =>
+            {
+                std::thread::sleep(RETRY_DELAY);
+            }
+            result => return result,
+        }
+    }
+}
+
+/// Whether the executor would load this value from a file as it is.
+pub fn is_loadable(value: &[u8]) -> bool {
+    value.len() <= MAX_VALUE_BYTES && !value.contains(&b'\n') && value == value.trim_ascii_end()
+}
+
+fn has_just_changed(file: &str) -> bool {
+    // A rename sets the change time, and a copy can preserve the modification time.
+    let is_new = |path: &str| {
+        let seconds = u64::try_from(std::fs::metadata(path).ok()?.ctime()).ok()?;
+        let age = (UNIX_EPOCH + Duration::from_secs(seconds)).elapsed().unwrap_or_default();
+        Some(age < UPDATE_TIME + Duration::from_secs(1))
+    };
+    [file, &format!("{file}.sign")].into_iter().any(|path| is_new(path) == Some(true))
+}
+
+fn read_once(file: &str) -> Result<Vec<u8>, SecretError> {
     let value = first_line(file)?;
     let expected = first_line(&format!("{file}.sign"))?;
     if !hex(&Md5::digest(&value)).as_bytes().eq_ignore_ascii_case(&expected) {
@@ -74,7 +111,7 @@ mod tests {
 
     #[test]
     fn only_whole_secrets_are_used() {
-        let read = |path: &str| read(path).map_err(|error| error.to_string());
+        let read = |path: &str| read_once(path).map_err(|error| error.to_string());
         let directory = tempfile::tempdir().expect("a temporary directory");
         let file = directory.path().join("password");
         let path = file.to_str().expect("a plain path");
@@ -96,5 +133,25 @@ mod tests {
         assert!(read(path).expect_err("too long").contains("limit of 64 KiB"));
         std::fs::write(path, "").expect("written");
         assert!(read(path).expect_err("empty").contains("empty"));
+    }
+
+    #[test]
+    fn a_secret_that_is_being_replaced_is_read_again() {
+        let directory = tempfile::tempdir().expect("a temporary directory");
+        let path = format!("{}/password", directory.path().display());
+        std::fs::write(&path, "new\n").expect("written");
+        // The first read of this pipe gives the old digest, and a file with the new one replaces it.
+        let (sign, next) = (format!("{path}.sign"), format!("{path}.next"));
+        nix::unistd::mkfifo(sign.as_str(), nix::sys::stat::Mode::S_IRWXU).expect("a pipe");
+        std::fs::write(&next, hex(&Md5::digest(b"new"))).expect("written");
+        std::thread::scope(|scope| {
+            scope.spawn(|| {
+                let mut pipe = std::fs::File::options().write(true).open(&sign).expect("opened");
+                std::fs::rename(&next, &sign).expect("renamed");
+                io::Write::write_all(&mut pipe, hex(&Md5::digest(b"old")).as_bytes())
+                    .expect("written");
+            });
+            assert_eq!(read(&path).expect("the new value"), b"new");
+        });
     }
 }
