@@ -36,8 +36,11 @@ pub(crate) fn run(args: &Args) -> Result<ExitCode, InspectError> {
     }
     let (file, salt) = (cib::chosen_file(args), peers::random());
     let is_live = file.is_none() && args.corosync_confs.is_empty() && args.sbd_config.is_none();
-    let cib =
-        if is_live { Some(cib::live()?) } else { file.as_deref().map(cib::read).transpose()? };
+    let cib = if is_live {
+        Some(cib::as_scheduled(cib::live()?))
+    } else {
+        file.as_deref().map(cib::read).transpose()?
+    };
     let (nodes, unanswered, is_remote_node) = if is_live {
         let replies = peers::ask::<NodeFacts>(&Question::Facts { salt }, args.timeout)?;
         let nodes = replies.answers.into_iter().map(|(node, (facts, clock))| {

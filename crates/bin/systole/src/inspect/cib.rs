@@ -49,11 +49,23 @@ pub(crate) fn query(client: &mut Client, options: CallOptions) -> Result<Documen
 pub(crate) fn read(path: &Path) -> Result<Document, InspectError> {
     let failed = |error: &dyn std::fmt::Display| InspectError::file(path, error);
     let mut cib = read_unconverted(path)?;
+    upgrade_if_old(&mut cib).map_err(|error| failed(&error))?;
+    Ok(cib)
+}
+
+/// A live CIB as the scheduler reads it. It keeps its schema if the upgrade fails, as it can when
+/// ACLs hide a part.
+pub(crate) fn as_scheduled(mut cib: Document) -> Document {
+    let _ = upgrade_if_old(&mut cib);
+    cib
+}
+
+fn upgrade_if_old(cib: &mut Document) -> Result<(), schema::UpgradeError> {
     let version = cib.root().attr("validate-with").and_then(schema::Version::from_name);
     if version.is_some_and(|version| version < schema::Version::new(3, 0)) {
-        schema::upgrade(&mut cib, schema::Version::V3_10).map_err(|error| failed(&error))?;
+        schema::upgrade(cib, schema::Version::V3_10)?;
     }
-    Ok(cib)
+    Ok(())
 }
 
 /// Reads a whole CIB, and keeps its schema.

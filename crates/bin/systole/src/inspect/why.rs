@@ -135,7 +135,7 @@ impl WhyReport {
 
     fn add_live(&mut self, timeout: Duration) -> Result<(), InspectError> {
         let sample = membership::sample();
-        let cib = cib::live()?;
+        let cib = cib::as_scheduled(cib::live()?);
         let is_partial =
             require_privilege().is_err() && !inspect::audit::sees_everything(&cib, &user_name());
         let membership = sample.recv_timeout(BRIEF_WAIT).ok().and_then(Result::ok);

@@ -138,7 +138,7 @@ impl Collectors {
         client.set_subscription(DIFF_NOTIFY, true)?;
         loop {
             let began = Instant::now();
-            let document = cib::query(&mut client, CallOptions::SYNC_CALL)?;
+            let document = cib::as_scheduled(cib::query(&mut client, CallOptions::SYNC_CALL)?);
             self.publish(
                 times::now_ms(),
                 Diagnosis::new(&document, cib::unpack_options(None))?,
