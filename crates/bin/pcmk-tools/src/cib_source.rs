@@ -58,6 +58,14 @@ pub(crate) fn acl_user() -> Option<String> {
     variable("CIB_user")?.into_string().ok()
 }
 
+/// Warns a user who has activated a shadow CIB that the command acts on the cluster all the same.
+pub(crate) fn warn_if_shadow_is_ignored(tool: &str) {
+    if shadow::active_name().is_some() {
+        let warning = "this acts on the live cluster, not on the shadow CIB";
+        crate::print::print_error(&format!("{tool}: Warning: {warning}\n"));
+    }
+}
+
 /// Where a CIB is stored.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum CibLocation {

@@ -24,6 +24,7 @@ mod journal;
 mod nodes;
 mod option_lists;
 mod output;
+mod pattern;
 mod planning;
 mod print;
 mod reports;

@@ -200,6 +200,7 @@ impl AttrdUpdaterArgs {
             if matches!(args.command, Command::Query | Command::Refresh) {
                 return Err(UsageError::PatternNotAllowed);
             }
+            crate::pattern::validate(&pattern)?;
             (args.name, args.is_pattern) = (Some(pattern), true);
         }
         if args.command != Command::Refresh && args.name.is_none() {
@@ -233,6 +234,8 @@ enum UsageError {
     NameAndPattern,
     #[error("Error: pattern can only be used with delete or update")]
     PatternNotAllowed,
+    #[error(transparent)]
+    Pattern(#[from] crate::pattern::PatternError),
     #[error("Command requires --name or --pattern argument")]
     NoName,
 }
@@ -266,6 +269,9 @@ impl CommandError {
 }
 
 fn execute(args: &AttrdUpdaterArgs, output: &mut Output) -> Result<(), CommandError> {
+    if args.command != Command::Query {
+        crate::cib_source::warn_if_shadow_is_ignored(TOOL);
+    }
     let result = match &args.command {
         Command::Query => return query(args, output),
         Command::Refresh => {

@@ -141,8 +141,9 @@ fn script(lines: &[&str]) -> String {
         let shown = line.replace('\'', "\"");
         // These commands make the same calls as Debian's script, but change the CIB first.
         let removes = line.contains(" unstash ") || line.contains(" delete ");
-        // Systole's sync replaces a node's secrets only after it has copied them.
-        let list_calls = match line.ends_with(" sync") {
+        // Systole replaces a node's secrets only after it has copied them.
+        let copies = line.ends_with(" sync") || line.contains(" set ") || line.contains(" stash ");
+        let list_calls = match copies {
             true => "grep -v -e ^ssh -e ^scp",
             false if removes => "sort",
             false => "cat",
@@ -262,8 +263,8 @@ fn a_value_that_the_cib_would_alter_is_not_unstashed() {
 
 #[test]
 fn a_full_disk_leaves_the_old_secret() {
-    let shrink = "mount -o remount,size=128k /var/lib/pacemaker";
-    let last = after_set(&[shrink, "cibsecret set db passwd $(printf %0130000d 1)"]);
+    let shrink = "mount -o remount,size=64k /var/lib/pacemaker";
+    let last = after_set(&[shrink, "cibsecret set db passwd $(printf %065000d 1)"]);
     assert!(last.contains("ends with 1\n") && last.contains(STORED), "{last}");
     assert!(!last.contains("/.new-"), "{last}");
 }
@@ -332,6 +333,56 @@ fn a_sync_leaves_every_node_with_its_old_secrets_or_the_new_ones() {
         assert!(!last.contains("secrets.new"), "{fault}: {last}");
         assert_eq!(last.contains("node n2 was not updated"), status == 1, "{fault}: {last}");
     }
+}
+
+#[test]
+fn a_sync_removes_the_secrets_that_this_node_lacks() {
+    let last =
+        after_sync("cp -a /var/lib/pacemaker/n2/secrets/db /var/lib/pacemaker/n2/secrets/gone");
+    assert!(last.contains("ends with 0\n") && !last.contains("gone"), "{last}");
+    assert!(last.contains("\n600 /var/lib/pacemaker/n2/secrets/db/passwd\n"), "{last}");
+}
+
+#[test]
+fn a_node_with_a_full_disk_keeps_its_old_secret() {
+    let set = "cibsecret set db passwd $(printf %060000d 1)";
+    for (size, status, value) in [("1m", 0, "0000"), ("100k", 1, "geheim")] {
+        let resize = format!("mount -o remount,size={size} /var/lib/pacemaker");
+        let last = after_set(&["touch /tmp/remote", "cibsecret sync", &resize, set]);
+        assert!(last.contains(&format!("ends with {status}\n")), "{size}: {last}");
+        assert!(last.contains(&format!("/n2/secrets/db/passwd:{value}")), "{size}: {last}");
+        assert!(!last.contains("secrets.new\n"), "{size}: {last}");
+    }
+}
+
+#[test]
+fn a_failed_deletion_names_the_command_that_completes_it() {
+    let last = after_set(&["touch /tmp/unreachable", "cibsecret delete db passwd"]);
+    assert!(last.contains("run \"cibsecret -C delete db passwd\" here later"), "{last}");
+}
+
+#[test]
+fn a_change_of_a_shadow_cib_leaves_the_secret_to_the_running_cluster() {
+    for command in ["delete", "unstash"] {
+        let last = after_set(&[&format!("CIB_shadow=trial cibsecret {command} db passwd")]);
+        assert!(last.contains("ends with 0\n") && last.contains(STORED), "{last}");
+        assert!(
+            last.contains("cibsecret -C delete db passwd") && !last.contains("\nssh "),
+            "{last}"
+        );
+    }
+}
+
+#[test]
+fn an_unusable_value_does_not_replace_the_secret() {
+    for (value, status) in
+        [("'new '", 65), ("$'one\\ntwo'", 65), ("$(printf %070000d 1)", 65), ("", 66)]
+    {
+        let last = after_set(&[&format!("cibsecret set db passwd {value}")]);
+        assert!(last.contains(&format!("ends with {status}\n")) && last.contains(STORED), "{last}");
+    }
+    let last = after_set(&["cibsecret set db passwd value++", "cibsecret unstash db passwd"]);
+    assert!(last.contains("ends with 65\n") && last.contains("\nCIB lrm://\n"), "{last}");
 }
 
 #[test]

@@ -114,8 +114,6 @@ const LINES: &[&str] = &[
     "-t nothing -C",
     "-t nothing -C -f",
     "-C",
-    "-t ta -g -l",
-    "-t ta -C -g",
     "-n x -i y -Q -t ta -s",
     "-l extra",
     "--nonsense",
@@ -139,6 +137,30 @@ fn every_option() {
     both.set("TZ", "Asia/Kathmandu");
     let different = on_fresh_files(&both, "crm_ticket", CIB, &["-L".to_owned()]);
     assert!(different.is_empty(), "{different}");
+}
+
+/// Debian's tool exits with 0 for most of these.
+#[test]
+fn a_change_that_would_miss_its_ticket_is_refused() {
+    let both = both();
+    for line in
+        ["-t ta -r -f -l", "-t ta -C -g", "-t tb -D id", "-t tb -S id -v new", "-t '' -g -f"]
+    {
+        let did = both.places()[0].run("crm_ticket", &words(line), "");
+        assert_eq!(did.code, Some(64), "{line}: {did:?}");
+        assert!(did.files.values().any(|file| file == CIB), "{line}: {did:?}");
+    }
+}
+
+#[test]
+fn a_ticket_with_a_quotation_mark_can_be_cleaned_up() {
+    let both = both();
+    let run = |option: &str| {
+        both.places()[0].run("crm_ticket", &["-t", "a\"b", "-f", option].map(str::to_owned), "")
+    };
+    assert_eq!(run("-g").code, Some(0));
+    assert_eq!(run("-C").out, "Cleaned up a\"b\n");
+    assert_eq!(run("-l").code, Some(105));
 }
 
 /// Debian's tool prints `(null)` in place of the name.

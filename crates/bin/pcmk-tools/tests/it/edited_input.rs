@@ -86,6 +86,39 @@ fn a_pattern_changes_the_only_attribute_of_a_set() {
 }
 
 #[test]
+fn a_change_with_an_empty_or_invalid_pattern_is_refused() {
+    let place = place(CIB);
+    for (tool, pattern) in [
+        ("crm_attribute", ""),
+        ("crm_attribute", "("),
+        ("attrd_updater", ""),
+        ("attrd_updater", "("),
+    ] {
+        let did = place.run(tool, &["-N", "n1", "-P", pattern, "-D"].map(str::to_owned), "");
+        assert_eq!(did.code, Some(64), "{did:?}");
+        assert!(did.err.contains("--pattern") && did.files.values().any(|it| it == CIB), "{did:?}");
+    }
+}
+
+#[test]
+fn a_misspelled_standby_value_draws_a_warning() {
+    for (value, warns) in [("onn", true), ("on", false), ("off", false)] {
+        let did = run(&place(CIB), &format!("crm_standby -N n2 -v {value}"), "");
+        assert_eq!((did.code, did.err.contains("counts as off")), (Some(0), warns), "{did:?}");
+    }
+}
+
+#[test]
+fn a_change_that_ignores_the_shadow_cib_draws_a_warning() {
+    let mut place = place(CIB);
+    place.set("CIB_shadow", "trial");
+    for (line, warns) in [("attrd_updater -n a -U 1", true), ("attrd_updater -n a -Q", false)] {
+        let did = run(&place, line, "");
+        assert_eq!(did.err.contains("not on the shadow CIB"), warns, "{did:?}");
+    }
+}
+
+#[test]
 fn node_names_are_compared_without_case() {
     let place = place(CIB);
     assert_eq!(run(&place, "crm_failcount -G -q -r a -N N1", "").out, "3\n");

@@ -98,7 +98,7 @@ fn a_clone_with_a_node_in_maintenance_waits_for_its_other_instances() {
 
 /// Restarts g1, calls `meanwhile` during the wait for its stop, and then terminates the tool. Returns
 /// the `target-role` of g1 afterwards.
-fn role_after_interruption(meanwhile: impl Fn(&Sandbox)) -> String {
+fn role_after_interruption(signal: Signal, meanwhile: impl Fn(&Sandbox)) -> String {
     let place = place();
     let mut command = place.command_of("crm_resource");
     command.args(words("-T 1h --restart -r g1")).stdout(Stdio::piped());
@@ -106,14 +106,16 @@ fn role_after_interruption(meanwhile: impl Fn(&Sandbox)) -> String {
     let mut lines = BufReader::new(child.stdout.take().unwrap()).lines().map_while(Result::ok);
     assert!(lines.any(|line| line.starts_with("Waiting for")));
     meanwhile(&place);
-    kill(Pid::from_raw(child.id().cast_signed()), Signal::SIGTERM).unwrap();
-    assert_eq!(child.wait().unwrap().signal(), Some(Signal::SIGTERM as i32));
+    kill(Pid::from_raw(child.id().cast_signed()), signal).unwrap();
+    assert_eq!(child.wait().unwrap().signal(), Some(signal as i32));
     place.run("crm_resource", &words("-r g1 --meta -g target-role"), "").out
 }
 
 #[test]
 fn an_interrupted_restart_restores_the_target_role() {
-    assert_eq!(role_after_interruption(|_| {}), "");
+    for signal in [Signal::SIGTERM, Signal::SIGQUIT] {
+        assert_eq!(role_after_interruption(signal, |_| {}), "", "{signal}");
+    }
 }
 
 #[test]
@@ -122,7 +124,7 @@ fn a_restart_keeps_a_target_role_that_was_set_meanwhile() {
         let line = words("-r g1 --meta -p target-role -v Stopped");
         assert_eq!(place.run("crm_resource", &line, "").code, Some(0));
     };
-    assert_eq!(role_after_interruption(disable), "Stopped\n");
+    assert_eq!(role_after_interruption(Signal::SIGTERM, disable), "Stopped\n");
 }
 
 #[test]

@@ -14,7 +14,7 @@ pub(super) enum CibadminError {
     )]
     ForceRequired,
     #[error(
-        "cibadmin: --erase always erases the whole CIB, so it takes no --scope or --xpath. To empty \
+        "cibadmin: --erase always erases the whole configuration, so it cannot be limited to a part. To empty \
          one section, replace it, as in: cibadmin --replace --scope constraints -X '<constraints/>'"
     )]
     PartialErase,

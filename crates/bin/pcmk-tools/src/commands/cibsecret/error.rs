@@ -57,8 +57,23 @@ pub(super) enum SecretError {
     AlreadySecret(ParameterId),
     #[error("nothing to unstash for {0}")]
     NothingToUnstash(ParameterId),
-    #[error("cannot unstash {0}: the CIB cannot hold control characters or invalid UTF-8")]
+    #[error(
+        "cannot unstash {0}: the CIB cannot hold control characters, invalid UTF-8 or a value that begins with value++ or value+="
+    )]
     NotStorable(ParameterId),
+    #[error(
+        "the value of {0} cannot be a secret: it must be one line of at most 64 KiB that does not \
+         end in white space"
+    )]
+    NotLoadable(ParameterId),
+    #[error("standard input has no value, so the secret is unchanged")]
+    NoInput,
+    #[error(
+        "{other} shares {id} through an id-ref, so it needs the secret too; first run: \
+         cibsecret -C set {other} {}",
+        .id.parameter
+    )]
+    Shared { id: ParameterId, other: String },
     #[error("this node has no secrets; run \"cibsecret sync\" on a node that has them")]
     NothingToSync,
     #[error("{0} is a {1}, and only a primitive can have a secret; name each primitive instead")]
@@ -86,10 +101,13 @@ impl SecretError {
             | Self::NothingToStash(_)
             | Self::NothingToSync
             | Self::NothingToUnstash(_) => ExitCode::NOSUCH,
-            Self::ValueDiffers { .. } | Self::NotSecret(_) => ExitCode::CONFIG,
+            Self::NoInput => ExitCode::NOINPUT,
+            Self::ValueDiffers { .. } | Self::NotSecret(_) | Self::Shared { .. } => {
+                ExitCode::CONFIG
+            }
             Self::DigestMismatch(_) => ExitCode::DIGEST,
             Self::AlreadySecret(_) => ExitCode::EXISTS,
-            Self::NotStorable(_) => ExitCode::DATAERR,
+            Self::NotStorable(_) | Self::NotLoadable(_) => ExitCode::DATAERR,
             Self::Step(_) => ExitCode::ERROR,
         }
     }

@@ -16,6 +16,7 @@ mod error;
 mod options;
 mod peers;
 mod secret;
+mod sharing;
 
 use std::fs;
 use std::io::IsTerminal;
@@ -23,6 +24,7 @@ use std::io::IsTerminal;
 use nix::sys::stat::{Mode, umask};
 use pcmk_types::codes::ExitCode;
 
+use crate::cib_source::CibLocation;
 use crate::print::{print, print_error};
 use crate::tool;
 use console::Console;
@@ -76,9 +78,11 @@ fn execute(
         return Err(SecretError::NoController);
     }
     let CibsecretArgs { resource, parameter, no_cib, .. } = *args;
-    let secret = Secret { resource, parameter, no_cib, shell, console };
+    let is_draft =
+        !no_cib && CibLocation::from_environment() != CibLocation::Live && is_controller_running();
+    let secret = Secret { resource, parameter, no_cib, is_draft, shell, console };
     match command {
-        Command::Set => secret.set(&args.value.map_or_else(read_value, str::to_owned)),
+        Command::Set => secret.set(&args.value.map(str::to_owned).map_or_else(read_value, Ok)?),
         Command::Get => secret.get(),
         Command::Check => secret.check(),
         Command::Stash => secret.stash(),
@@ -99,11 +103,13 @@ fn is_controller_running() -> bool {
 }
 
 /// Reads a secret from standard input, with a prompt on a terminal.
-fn read_value() -> String {
+fn read_value() -> Result<String, SecretError> {
     if std::io::stdin().is_terminal() {
         print_error("Enter value: ");
     }
     let mut line = String::new();
-    let _ = std::io::stdin().read_line(&mut line);
-    line.trim_matches([' ', '\t', '\n']).to_owned()
+    match std::io::stdin().read_line(&mut line) {
+        Ok(1..) => Ok(line.trim_matches([' ', '\t', '\r', '\n']).to_owned()),
+        Ok(0) | Err(_) => Err(SecretError::NoInput),
+    }
 }

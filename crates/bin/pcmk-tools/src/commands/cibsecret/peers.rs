@@ -8,6 +8,8 @@ use super::error::SecretError;
 use crate::cib_source::CibLocation;
 
 const SSH_OPTION: &str = "StrictHostKeyChecking=no";
+/// Where another node receives a copy, so that a full disk or a lost connection damages no secret.
+const STAGING: &str = "/var/lib/pacemaker/lrm/secrets.new";
 
 /// The program that runs commands on other nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -47,14 +49,20 @@ impl RemoteShell {
         let (verb, preposition) =
             if is_deletion { ("deleting", "from") } else { ("syncing", "to") };
         console.info(&format!("{verb} {} {preposition} {display_list} ...", file.display()));
-        let directory = file.parent().unwrap_or(file).display().to_string();
-        let (file, digest) = (file.display().to_string(), format!("{}.sign", file.display()));
-        update_each(console, &nodes, |node| {
-            self.run(console, node, &["mkdir", "-p", &directory])?;
-            match Path::new(&file).is_file() {
-                true => self.copy(console, node, &directory, &[&file, &digest]),
-                false => self.run(console, node, &["rm", "-f", &file, &digest]),
-            }
+        let directory = file.parent().unwrap_or(file);
+        let files = [file.display().to_string(), format!("{}.sign", file.display())];
+        let files = files.each_ref().map(String::as_str);
+        if file.is_file() {
+            let script = move_files(STAGING, &directory.to_string_lossy());
+            return update_each(console, &nodes, "sync", |node| {
+                self.install(console, node, &files, &script)
+            });
+        }
+        let [resource, parameter] =
+            [directory, file].map(|it| it.file_name().unwrap_or_default().display());
+        update_each(console, &nodes, &format!("-C delete {resource} {parameter}"), |node| {
+            self.run(console, node, &["mkdir", "-p", &quote(&directory.to_string_lossy())])?;
+            self.run(console, node, &["rm", "-f", &quote(files[0]), &quote(files[1])])
         })
     }
 
@@ -68,20 +76,33 @@ impl RemoteShell {
         }
         let Some(LivePeers { nodes, display_list }) = live_peers(console)? else { return Ok(()) };
         console.info(&format!("syncing {directory} to {display_list} ..."));
-        let (staging, name) = (format!("{directory}.new"), directory.rsplit('/').next());
-        let copy = format!("{staging}/{}", name.unwrap_or_default());
-        let prepare = format!("rm -rf {staging} && mkdir -p {directory} {staging}");
-        let replace = format!(
-            "test -d {copy} && mv {directory} {staging}/old && mv {copy} {directory} && rm -rf {staging}"
+        let copy = format!("{STAGING}/{}", directory.rsplit('/').next().unwrap_or_default());
+        let script = format!(
+            r#"test -d {copy} && mkdir -p {directory} && cd {directory} && find . -type f | (while read -r file; do test -e "{copy}/$file" || rm "$file" || exit 1; done) && find . -mindepth 1 -type d -empty -delete && {}"#,
+            move_files(&copy, directory)
         );
-        update_each(console, &nodes, |node| {
-            self.run(console, node, &[&prepare])?;
-            self.copy(console, node, &staging, &[directory]).inspect_err(|_| {
-                // A partial copy would outlast the deletion of its secrets.
-                let _ = self.run(console, node, &["rm", "-rf", &staging]);
-            })?;
-            self.run(console, node, &[&replace])
+        update_each(console, &nodes, "sync", |node| {
+            self.install(console, node, &[directory], &script)
         })
+    }
+
+    /// Copies `files` into [`STAGING`] on a node, and runs `script` there if the copy is complete.
+    fn install(
+        self,
+        console: &Console,
+        node: &str,
+        files: &[&str],
+        script: &str,
+    ) -> Result<(), SecretError> {
+        self.run(console, node, &[&format!("rm -rf {STAGING} && mkdir -p {STAGING}")])?;
+        let result = self
+            .copy(console, node, STAGING, files)
+            .and_then(|()| self.run(console, node, &[&format!("{script} && rm -rf {STAGING}")]));
+        if result.is_err() {
+            // A partial copy would outlast the deletion of its secrets.
+            let _ = self.run(console, node, &["rm", "-rf", STAGING]);
+        }
+        result
     }
 
     /// Runs a shell command on a node.
@@ -145,6 +166,23 @@ impl RemoteShell {
     }
 }
 
+/// A shell command that renames each file below `from` to the same path below `to`, so that an
+/// agent finds its secret at all times.
+fn move_files(from: &str, to: &str) -> String {
+    let to = quote(to);
+    format!(
+        r#"umask 077 && cd {from} && find . -type f | (while read -r file; do mkdir -p {to}/"$(dirname "$file")" && mv -f "$file" {to}/"$file" || exit 1; done)"#
+    )
+}
+
+/// Quotes a path for the remote shell, if it has a character that the shell could interpret.
+fn quote(path: &str) -> String {
+    match path.chars().all(|c| c.is_alphanumeric() || "/._-".contains(c)) {
+        true => path.to_owned(),
+        false => format!("'{}'", path.replace('\'', r"'\''")),
+    }
+}
+
 /// A shell command that fails if a secret below a directory does not match its digest.
 fn verification(directory: &str) -> String {
     format!(
@@ -156,17 +194,20 @@ fn select_for_pdsh<'a>(command: &'a mut Command, node: &str) -> &'a mut Command 
     command.env("PDSH_SSH_ARGS_APPEND", format!("-o {SSH_OPTION}")).args(["-w", node])
 }
 
-/// Updates every node, even after one has failed, and returns the first error.
+/// Updates every node, even after one has failed, and returns the first error. `remedy` has the
+/// arguments of the `cibsecret` command that completes a failed update.
 fn update_each(
     console: &Console,
     nodes: &[String],
+    remedy: &str,
     update: impl Fn(&str) -> Result<(), SecretError>,
 ) -> Result<(), SecretError> {
     let mut result = Ok(());
     for node in nodes {
         result = result.and(update(node).inspect_err(|_| {
-            console
-                .warn(&format!("node {node} was not updated; run \"cibsecret sync\" here later"));
+            console.warn(&format!(
+                "node {node} was not updated; run \"cibsecret {remedy}\" here later"
+            ));
         }));
     }
     result

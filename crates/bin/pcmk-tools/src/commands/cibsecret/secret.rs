@@ -12,6 +12,8 @@ use pcmk_types::secret::CIB_SECRET;
 use super::console::Console;
 use super::error::{ParameterId, SecretError};
 use super::peers::RemoteShell;
+use super::sharing::sharers;
+use crate::cib_source::{CibSource, query_xpath};
 use crate::print::print_error;
 
 /// A secret is stored in `RESOURCE/PARAMETER` below this directory.
@@ -23,6 +25,8 @@ pub(super) struct Secret<'a> {
     pub(super) parameter: &'a str,
     /// Whether to skip everything that reads or changes the CIB.
     pub(super) no_cib: bool,
+    /// Whether the CIB is a file or a shadow, while a running cluster may be using the secret.
+    pub(super) is_draft: bool,
     pub(super) shell: RemoteShell,
     pub(super) console: &'a Console,
 }
@@ -35,19 +39,36 @@ impl Secret<'_> {
         if !self.no_cib && !current.is_empty() && current != CIB_SECRET && current != value {
             return Err(SecretError::ValueDiffers { id: self.id(), current });
         }
+        if !host::secret::is_loadable(value.as_bytes()) {
+            return Err(SecretError::NotLoadable(self.id()));
+        }
         self.check_primitive()?;
+        if !self.is_placeholder(&current) {
+            self.check_sharers()?;
+        }
+        if self.is_draft && self.file().exists() && self.stored_value() != value.as_bytes() {
+            self.console.warn("secrets are not part of the CIB, so the running cluster gets the new value at once");
+        }
         // The nodes need the files before the placeholder appears in the CIB.
         self.store(value)?;
         self.set_cib_value(CIB_SECRET)
     }
 
     pub(super) fn get(&self) -> Result<(), SecretError> {
-        self.check()?;
+        self.check_stored()?;
         self.console.value(&fs::read_to_string(self.file()).unwrap_or_default());
         Ok(())
     }
 
     pub(super) fn check(&self) -> Result<(), SecretError> {
+        self.check_stored()?;
+        match host::secret::is_loadable(&self.stored_value()) {
+            true => Ok(()),
+            false => Err(SecretError::NotLoadable(self.id())),
+        }
+    }
+
+    fn check_stored(&self) -> Result<(), SecretError> {
         self.check_names()?;
         self.check_resource()?;
         if !self.is_placeholder(&self.cib_value()) {
@@ -83,7 +104,8 @@ impl Secret<'_> {
             return Err(SecretError::NothingToUnstash(self.id()));
         }
         self.check_resource()?;
-        if value.as_bytes() != bytes.as_slice() {
+        let is_increment = ["value++", "value+="].iter().any(|it| value.starts_with(it));
+        if value.as_bytes() != bytes.as_slice() || is_increment {
             return Err(SecretError::NotStorable(self.id()));
         }
         // The other nodes may have the only intact copies.
@@ -168,6 +190,23 @@ impl Secret<'_> {
         }
     }
 
+    /// A resource that shares the parameter would get the placeholder without a secret.
+    fn check_sharers(&self) -> Result<(), SecretError> {
+        // If the CIB is unavailable, its update fails too.
+        let Ok(mut cib) = CibSource::open(super::TOOL) else { return Ok(()) };
+        let Ok(resources) = query_xpath(&mut cib, "/cib/configuration/resources") else {
+            return Ok(());
+        };
+        let lacks_secret = |id: &&str| !Path::new(DIRECTORY).join(id).join(self.parameter).exists();
+        match sharers(resources.root(), self.resource, self.parameter)
+            .into_iter()
+            .find(lacks_secret)
+        {
+            Some(other) => Err(SecretError::Shared { id: self.id(), other: other.to_owned() }),
+            None => Ok(()),
+        }
+    }
+
     fn check_digest(&self) -> Result<(), SecretError> {
         let digest = fs::read_to_string(self.digest_file()).unwrap_or_default();
         let digest = digest.trim_end_matches('\n');
@@ -200,9 +239,7 @@ impl Secret<'_> {
         if self.no_cib {
             return Ok(());
         }
-        let mut command = crm_resource(&["-r", self.resource, "-p", self.parameter, "-v", value]);
-        command.stderr(Stdio::null());
-        self.console.run(command)
+        self.console.run(crm_resource(&["-r", self.resource, "-p", self.parameter, "-v", value]))
     }
 
     /// The local file's content without trailing newlines, which is empty if it cannot be read.
@@ -244,6 +281,14 @@ impl Secret<'_> {
 
     /// Removes the files on all nodes. `is_deletion` only selects the progress message.
     fn remove_files(&self, is_deletion: bool) -> Result<(), SecretError> {
+        if self.is_draft {
+            let Self { resource, parameter, .. } = self;
+            self.console.warn(&format!(
+                "the secret is kept for the running cluster; once that has this CIB, run: \
+                 cibsecret -C delete {resource} {parameter}"
+            ));
+            return Ok(());
+        }
         for file in [self.file(), self.digest_file()] {
             if let Err(error) = fs::remove_file(&file)
                 && error.kind() != io::ErrorKind::NotFound

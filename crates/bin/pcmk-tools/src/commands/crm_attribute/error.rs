@@ -20,6 +20,8 @@ pub(super) enum CrmAttributeError {
     NothingToDelete,
     #[error("Error: --name and --pattern cannot be used at the same time")]
     NameAndPattern,
+    #[error(transparent)]
+    Pattern(#[from] crate::pattern::PatternError),
     #[error("Could not connect to the CIB: {}", .0.text())]
     Connect(ReturnCode),
     #[error(transparent)]
@@ -54,6 +56,7 @@ impl CrmAttributeError {
             | Self::NoPromotionResource
             | Self::InvalidOptionTable(_)
             | Self::NothingToDelete
+            | Self::Pattern(_)
             | Self::NameAndPattern => ExitCode::USAGE,
             Self::LocalNodeName(error) => error.exit_code(),
             Self::Ambiguous => ENOTUNIQ.exit(),

@@ -75,6 +75,9 @@ fn execute(args: &CrmAttributeArgs, output: &mut Output) -> Result<ExitCode, Crm
     if args.name.is_some() && args.pattern.is_some() && args.command != Command::Query {
         return Err(CrmAttributeError::NameAndPattern);
     }
+    if let Some(pattern) = args.pattern.as_deref().filter(|_| args.command != Command::Query) {
+        crate::pattern::validate(pattern)?;
+    }
     let result = match transient::send(args, target.as_ref(), wait, output)? {
         true => Ok(()),
         false => stored::execute(args, target.as_ref(), &mut cib, output),

@@ -19,7 +19,6 @@ use crate::cib_source::CibLocation;
 use crate::daemons::attrd::clear_failures;
 use crate::daemons::controller::{Controller, ResourceOperation};
 use crate::output::Output;
-use crate::print::print_error;
 use crate::resources::{BaseNameMatch, find};
 use status::tables::GlibHashTable;
 
@@ -71,11 +70,7 @@ impl<'a> Cleaner<'a> {
         let controller = match CibLocation::without_shadow() {
             CibLocation::File(_) => None,
             CibLocation::Live => {
-                if CibLocation::from_environment() != CibLocation::Live {
-                    print_error(
-                        "crm_resource: Warning: this acts on the live cluster, not on the shadow CIB\n",
-                    );
-                }
+                crate::cib_source::warn_if_shadow_is_ignored(TOOL);
                 Some(Controller::connect(TOOL).map_err(CommandError::ConnectController)?)
             }
         };

@@ -170,7 +170,7 @@ pub(super) fn ban_for_restart(
 pub(super) fn lift_ban(
     session: &mut Session,
     (rsc, node): (&str, &str),
-    before: Option<Document>,
+    before: Option<&Document>,
 ) -> Result<(), ReturnCode> {
     match before {
         Some(ban) => session.update_cib("cib_replace", CONSTRAINTS, ban.root()),

@@ -32,6 +32,9 @@ const STOPPED: &str = "stopped";
 const START_CHECK_DELAY: Duration = Duration::from_secs(2);
 /// The time that the cluster gets in addition to the longest timeout.
 const TIMEOUT_MARGIN: Duration = Duration::from_secs(5);
+/// How long the tool tries to reach the CIB manager again, to revert its change.
+const RECONNECT_TIMEOUT: Duration = Duration::from_secs(30);
+const RECONNECT_DELAY: Duration = Duration::from_millis(500);
 
 /// One of the two waits of a restart.
 struct Phase {
@@ -129,7 +132,10 @@ impl Restart<'_> {
         let saved = self.request_stop().inspect_err(|code| self.print_failure("set", *code))?;
         let stopped = self.wait_for_stops(&active, instances);
         // The configuration is restored even if the resource has not stopped.
-        let restored = self.restore(saved).inspect_err(|code| self.print_failure("unset", *code));
+        let restored = self.restore_with_retries(&saved).inspect_err(|code| {
+            self.print_failure("unset", *code);
+            self.print_remedy(&saved);
+        });
         self.signals = None;
         stopped.and(restored)?;
         self.wait_for_starts(&active, started)
@@ -158,12 +164,50 @@ impl Restart<'_> {
         parameters::set_meta(self.session, target, (TARGET_ROLE, role), force, self.output)
     }
 
-    fn restore(&mut self, saved: SavedConfig) -> Result<(), ReturnCode> {
+    /// A CIB manager that has exited is respawned within seconds, so this reconnects to it.
+    fn restore_with_retries(&mut self, saved: &SavedConfig) -> Result<(), ReturnCode> {
+        let deadline = Instant::now() + RECONNECT_TIMEOUT;
+        let mut result = self.restore(saved);
+        let is_disconnected = result.is_err() && self.session.reload().is_err();
+        while is_disconnected && result.is_err() && Instant::now() < deadline {
+            std::thread::sleep(RECONNECT_DELAY);
+            if self.session.reconnect().is_ok() {
+                result = self.reload("must be started").and_then(|()| self.restore(saved));
+            }
+        }
+        result
+    }
+
+    /// Tells the user how to revert the temporary change.
+    fn print_remedy(&mut self, saved: &SavedConfig) {
+        let commands = match saved {
+            SavedConfig::Ban { host, .. } => {
+                vec![format!("-r {} --clear -N {host}", self.config_id)]
+            }
+            SavedConfig::TargetRoles(roles) => {
+                Vec::from_iter(roles.iter().map(|(id, role)| match role {
+                    Some(role) => format!("-r {id} --force --meta -p {TARGET_ROLE} -v {role}"),
+                    None => format!("-r {id} --force --meta -d {TARGET_ROLE}"),
+                }))
+            }
+        };
+        let commands = commands.join("; crm_resource ");
+        self.output.error(&format!(
+            "{} stays stopped. To start it, run: crm_resource {commands}",
+            self.id
+        ));
+    }
+
+    fn restore(&mut self, saved: &SavedConfig) -> Result<(), ReturnCode> {
         let mut roles = match saved {
             SavedConfig::Ban { host, previous } => {
-                return location::lift_ban(self.session, (&self.config_id, &host), previous);
+                return location::lift_ban(
+                    self.session,
+                    (&self.config_id, host),
+                    previous.as_ref(),
+                );
             }
-            SavedConfig::TargetRoles(roles) => roles,
+            SavedConfig::TargetRoles(roles) => roles.clone(),
         };
         let (target, force) = ((self.rsc, &*self.config_id), self.args.force);
         let is_single = roles.len() == 1

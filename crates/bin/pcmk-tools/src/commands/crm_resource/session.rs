@@ -90,6 +90,12 @@ impl Session {
         Ok(())
     }
 
+    /// Replaces a lost connection to the CIB manager, and reads the cluster again.
+    pub(super) fn reconnect(&mut self) -> Result<(), ReturnCode> {
+        self.cib = CibSource::open(TOOL).map_err(|code| code.modern())?.quiet_if_missing();
+        self.reload()
+    }
+
     /// Sends a request such as `cib_modify` for a section. `cluster` is not updated.
     pub(super) fn update_cib(
         &mut self,

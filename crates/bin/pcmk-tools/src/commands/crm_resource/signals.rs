@@ -6,7 +6,7 @@ use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use nix::sys::signal::{SigSet, SigmaskHow, Signal};
 use nix::sys::signalfd::{SfdFlags, SignalFd};
 
-/// Blocks SIGINT, SIGTERM and SIGHUP. One that has arrived ends the process when this is dropped.
+/// Blocks SIGINT, SIGQUIT, SIGTERM and SIGHUP. One that has arrived ends the process when this is dropped.
 pub(super) struct DeferredSignals {
     /// It is never read, so that the signal stays pending.
     pending: SignalFd,
@@ -17,7 +17,7 @@ impl DeferredSignals {
     pub(super) fn new() -> nix::Result<Self> {
         // Linux queues a blocked signal even if it is ignored, as SIGHUP is under `nohup`.
         let ignored = ignored_signals();
-        let all = [Signal::SIGINT, Signal::SIGTERM, Signal::SIGHUP].into_iter();
+        let all = [Signal::SIGINT, Signal::SIGQUIT, Signal::SIGTERM, Signal::SIGHUP].into_iter();
         let mask: SigSet = all.filter(|it| ignored & (1 << (*it as i32 - 1)) == 0).collect();
         let pending = SignalFd::with_flags(&mask, SfdFlags::SFD_CLOEXEC)?;
         Ok(Self { pending, previous_mask: mask.thread_swap_mask(SigmaskHow::SIG_BLOCK)? })

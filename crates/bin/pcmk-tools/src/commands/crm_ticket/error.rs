@@ -19,6 +19,10 @@ pub(super) enum TicketError {
     UnpairedName(String),
     #[error("Must supply attribute name with -S for -v {0}")]
     UnpairedValue(String),
+    #[error("A change of a ticket cannot be combined with another command. Run them separately")]
+    ChangeWithCommand,
+    #[error("The attribute id names the ticket, so it cannot be set or deleted")]
+    ChangeOfId,
     #[error("No such ticket '{0}'")]
     NoSuchTicket(String),
     #[error("Ticket modification not allowed")]
@@ -48,6 +52,8 @@ impl TicketError {
         match self {
             Self::NoCommand
             | Self::NoTicketId
+            | Self::ChangeWithCommand
+            | Self::ChangeOfId
             | Self::NoValue(_)
             | Self::UnpairedName(_)
             | Self::UnpairedValue(_) => ExitCode::USAGE,

@@ -51,6 +51,7 @@ pub(crate) fn run(argv0: &str, args: &[String]) -> ExitCode {
 }
 
 fn execute(args: &CrmTicketArgs, output: &mut Output) -> Result<(), TicketError> {
+    args.validate_changes()?;
     let cib = CibSource::open(TOOL).map_err(|code| TicketError::Connect(code.modern()))?;
     let mut cib = cib.quiet_if_missing();
     let document = match &args.xml_file {

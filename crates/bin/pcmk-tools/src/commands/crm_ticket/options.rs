@@ -155,6 +155,20 @@ impl CrmTicketArgs {
         args
     }
 
+    /// Refuses a change that would be skipped, or that would not reach the named ticket.
+    pub(super) fn validate_changes(&self) -> Result<(), TicketError> {
+        if self.set.is_empty() && self.delete.is_empty() {
+            return Ok(());
+        }
+        if !matches!(self.command, Command::Change) {
+            return Err(TicketError::ChangeWithCommand);
+        }
+        if self.set.get("id").is_some() || self.delete.iter().any(|name| name == "id") {
+            return Err(TicketError::ChangeOfId);
+        }
+        if self.required_ticket()?.is_empty() { Err(TicketError::NoTicketId) } else { Ok(()) }
+    }
+
     pub(super) fn required_ticket(&self) -> Result<&str, TicketError> {
         self.ticket.as_deref().ok_or(TicketError::NoTicketId)
     }

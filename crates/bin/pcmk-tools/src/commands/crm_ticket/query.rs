@@ -92,7 +92,11 @@ pub(super) fn find_state(
     cib: &mut CibSource,
     output: &mut Output,
 ) -> Result<Document, ReturnCode> {
-    let step = ticket.map(|id| format!("/ticket_state[@id=\"{id}\"]")).unwrap_or_default();
+    let step = ticket.map(|id| {
+        let quote = if id.contains('"') { '\'' } else { '"' };
+        format!("/ticket_state[@id={quote}{id}{quote}]")
+    });
+    let step = step.unwrap_or_default();
     let found = query_xpath(cib, &format!("/cib/status/tickets{step}"))?;
     if let Some(id) = ticket.filter(|_| found.root().first_child().is_some()) {
         output.line(&format!("Multiple ticket_states match ticket_id={id}"));

@@ -4,12 +4,14 @@
 //! transient one, and a deletion removes both.
 
 use cli_help::Opt;
+use pcmk_types::boolean::parse_boolean;
 use pcmk_types::codes::ExitCode;
 
 use super::script::{
     ATTR_ID, ATTR_VALUE, DELETE_ATTR, GET_VALUE, HELP, ID, NODE, OLD_QUIET, QUIET, Script,
     ScriptOption, UNAME, VERBOSE, VERSION, local_node_name, run_crm_attribute,
 };
+use crate::print::print_error;
 
 const OPTIONS: &[Opt] = &[
     HELP,
@@ -73,7 +75,10 @@ impl CrmStandbyArgs {
                     continue;
                 }
                 ScriptOption::Query => command = Command::Query,
-                ScriptOption::Update(_) => command = Command::Update,
+                ScriptOption::Update(ref value) => {
+                    warn_if_not_boolean(value);
+                    command = Command::Update;
+                }
                 ScriptOption::Delete => command = Command::Delete,
                 ScriptOption::Lifetime(_) => has_lifetime = true,
                 _ => {}
@@ -85,6 +90,14 @@ impl CrmStandbyArgs {
         }
         forwarded.insert(0, format!("--node={node}"));
         Self { command, has_lifetime, forwarded }
+    }
+}
+
+fn warn_if_not_boolean(value: &str) {
+    if parse_boolean(value).is_none() {
+        print_error(&format!(
+            "crm_standby: Warning: '{value}' is not a boolean, so it counts as off. For standby, use on\n"
+        ));
     }
 }
 
