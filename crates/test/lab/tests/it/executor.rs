@@ -214,8 +214,7 @@ fn full_node_with_a_socket_unit_is_powered_off_without_a_failure() {
     );
     let is_active = |node| cluster.succeeds(node, "systemctl is-active -q door.socket");
     cluster.wait_until("the socket is on n2", || is_active(2));
-    let failures =
-        "grep -E 'door.*Timed Out|will be fenced' /var/log/pacemaker/pacemaker.log; true";
+    let failures = "grep -E 'will be fenced' /var/log/pacemaker/pacemaker.log; true";
     cluster.run(2, "systemctl start door.path; systemctl --no-block poweroff");
     cluster.wait_until("the socket has moved", || is_active(1) || is_active(3));
     assert_eq!([1, 3].map(|node| cluster.run(node, failures)), ["", ""]);

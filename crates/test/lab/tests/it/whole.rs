@@ -24,6 +24,7 @@ on_our_stack! {
     all_write: "cib/01-writers.scn",
     most_nodes_are_lost: "cib/02-most-are-lost.scn",
     a_cib_manager_is_killed: "cib/03-daemon-killed.scn",
+    both_partitions_are_edited: "cib/04-edits-in-both-partitions.scn",
     each_daemon_is_killed: "daemons/01-killed.scn",
     nodes_stop_and_start: "daemons/02-stop-and-start.scn",
     the_dc_is_killed_in_each_state: "daemons/03-dc-in-each-state.scn",

@@ -151,6 +151,42 @@ fn only_the_chosen_nodes_write() {
     assert!(writes.iter().all(|seen| seen.node == Node(2)), "{writes:?}");
 }
 
+/// [CTRL-82] Each node is the minority once, so that the DC is on either side.
+#[test]
+fn the_quorate_partition_keeps_its_changes_although_the_other_has_more() {
+    for (minority, writer, other) in [(1, 2, 3), (2, 3, 1), (3, 1, 2)] {
+        let text = format!(
+            "fencing off because test
+            start all
+            pass 15s
+            cut n{minority} / n{writer},n{other}
+            within 60s inquorate n{minority}
+            pass 10s
+            write n{minority}
+            pass 6s
+            write n{writer}
+            pass 2s
+            write nobody
+            pass 2s
+            heal
+            within 60s view all
+            pass 20s
+            now agree all"
+        );
+        let trace = assert_passes(&three_nodes(&text), 1).trace;
+        let last_write = trace.iter().rev().find_map(|seen| match &seen.event {
+            Event::Write { key, number, step: Step::Ok } if seen.node == Node(writer) => {
+                Some(Event::Holds { key: key.clone(), number: *number })
+            }
+            _ => None,
+        });
+        let last_write = last_write.expect("the majority has written");
+        let has_arrived =
+            trace.iter().any(|it| it.node == Node(minority) && it.event == last_write);
+        assert!(has_arrived, "n{minority} never got {last_write:?}");
+    }
+}
+
 #[test]
 fn an_unsupported_scenario_is_an_error() {
     for (text, expected) in [
