@@ -61,7 +61,7 @@ pub(crate) fn run(
     clear_removed_failures(cluster, orderings);
     expire_fail_counts(cluster);
     let ResourceActions { notifications, fallback_ops } =
-        schedule_resource_actions(cluster, orderings);
+        schedule_resource_actions(cluster, orderings, &constraints.tickets);
     order_remote_connections(cluster, orderings);
     schedule_fencing_and_shutdowns(cluster, orderings);
     block_unreachable(cluster, exclusions);

@@ -18,6 +18,7 @@ use sched_model::{ActionIdx, Cluster, NodeIdx, OrderingFlags, ResourceKind, RscI
 
 use self::fallback_ops::FallbackOps;
 use crate::common::unfencing::{follows_unfencing, is_unfenced};
+use crate::constraints::TicketConstraints;
 use crate::constraints::{AddOrderings, Endpoint, Orderings};
 use crate::notifications::Notifications;
 
@@ -32,10 +33,12 @@ pub(crate) struct ResourceActions {
 pub(crate) fn schedule_resource_actions(
     cluster: &mut Cluster,
     orderings: &mut Orderings,
+    tickets: &TicketConstraints,
 ) -> ResourceActions {
     let mut scheduler = ActionScheduler {
         cluster,
         orderings,
+        tickets,
         notifications: Notifications::default(),
         fallback_ops: FallbackOps::default(),
     };
@@ -49,6 +52,7 @@ pub(crate) fn schedule_resource_actions(
 struct ActionScheduler<'a> {
     cluster: &'a mut Cluster,
     orderings: &'a mut Orderings,
+    tickets: &'a TicketConstraints,
     notifications: Notifications,
     fallback_ops: FallbackOps,
 }

@@ -48,7 +48,10 @@ const NON_RECURRING_TASKS: [Task; 7] = [
 
 impl ActionScheduler<'_> {
     pub(super) fn create_recurring(&mut self, rsc: RscIdx) {
-        if self.cluster[rsc].flags.intersects(RscFlags::BLOCKED | RscFlags::MAINTENANCE) {
+        // [SCHED-147] A frozen resource is monitored like an unmanaged one.
+        let is_blocked =
+            self.cluster[rsc].is(RscFlags::BLOCKED) && !self.tickets.is_only_frozen(rsc);
+        if is_blocked || self.cluster[rsc].is(RscFlags::MAINTENANCE) {
             return;
         }
         let node = self.cluster[rsc].assigned_node();

@@ -15,6 +15,8 @@ pub(crate) struct TicketConstraints {
     bans: BTreeMap<RscIdx, TicketConstraint>,
     /// The active primitives that must stop or be demoted because a ticket is not granted.
     pub(super) losers: BTreeSet<RscIdx>,
+    /// [SCHED-147] The frozen primitives that are blocked for no other reason.
+    pub(super) only_frozen: BTreeSet<RscIdx>,
 }
 
 impl TicketConstraints {
@@ -28,6 +30,10 @@ impl TicketConstraints {
 
     pub(crate) fn is_lost_by(&self, rsc: RscIdx) -> bool {
         self.losers.contains(&rsc)
+    }
+
+    pub(crate) fn is_only_frozen(&self, rsc: RscIdx) -> bool {
+        self.only_frozen.contains(&rsc)
     }
 
     pub(crate) fn ban_of(&self, rsc: RscIdx) -> Option<&TicketConstraint> {

@@ -15,6 +15,23 @@ fn outcomes(small: impl Fn() -> TestCluster, action: &str) -> [bool; 2] {
     ["", PLANNED].map(|planner| does(&small().status(planner), action))
 }
 
+/// [SCHED-147]
+#[test]
+fn a_frozen_resource_that_a_probe_has_found_gets_its_monitor() {
+    let small = || {
+        without_probes(1)
+            .primitive(
+                "db",
+                &[],
+                "<operations><op id='m' name='monitor' interval='2s'/></operations>",
+            )
+            .ran(0, "db", "monitor", 0)
+            .constraint(&needs("db", "a", "freeze"))
+    };
+    assert_eq!(outcomes(small, "db_monitor_2000"), [false, true]);
+    assert_eq!(small().status(PLANNED).actions(), ["db_monitor_2000 one"]);
+}
+
 /// [SCHED-133]
 #[test]
 fn a_frozen_resource_stops_if_it_loses_another_ticket() {

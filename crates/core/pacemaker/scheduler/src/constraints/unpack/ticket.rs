@@ -173,6 +173,11 @@ impl ConstraintUnpacker<'_> {
         for (rsc, constraint) in std::mem::take(&mut self.frozen) {
             self.cluster.set_cause(|cluster| ticket_cause(cluster, &constraint));
             if !self.constraints.tickets.is_lost_by(rsc) {
+                if !self.cluster[rsc].is(RscFlags::BLOCKED)
+                    && self.cluster[rsc].running_on.len() == 1
+                {
+                    self.constraints.tickets.only_frozen.insert(rsc);
+                }
                 self.freeze(rsc);
             } else if constraint.role != Role::Promoted {
                 // A mere demotion would leave it managed, so it could restart without the ticket.

@@ -365,6 +365,7 @@ const RARE_SITUATIONS: &[(u64, &str)] = &[
     (50_767_080_134, "[CTRL-79] a single node cannot fence itself for a lost ticket"),
     (50_767_080_677, "[SCHED-48] remove-after-stop and a move to a remote node"),
     (208_533, "[MIGRATE-6] an instance migrates while another one stops"),
+    (404_047, "[SCHED-147] a probe finds a resource that a lost ticket freezes"),
     (214_927, "[CTRL-82] both partitions have changed the configuration once"),
     (219_911, "[SCHED-43] two unique instances share a node on which they have a negative score"),
     (212_169, "[SCHED-39] a move restarts a clone, which deletes its promotion scores"),
