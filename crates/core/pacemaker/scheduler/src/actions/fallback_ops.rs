@@ -57,10 +57,11 @@ fn monitor_blocked_promotions(cluster: &mut Cluster, unpromoted_ops: Vec<Unpromo
         let demote = cluster
             .latest_action(rsc, &Task::Demote, None)
             .filter(|idx| belongs_in_graph(cluster, *idx));
-        let is_blocked = |idx: ActionIdx| !cluster.actions[idx].is(ActionFlags::RUNNABLE);
+        let is_unrunnable = |idx: ActionIdx| !cluster.actions[idx].is(ActionFlags::RUNNABLE);
         let runs_unpromoted = (is_active && stays_as_it_is(cluster, rsc))
-            || (cluster.latest_action(rsc, &Task::Promote, node).is_some_and(is_blocked)
-                && (!is_blocked(start) || (is_active && is_kept_from(cluster, rsc, &Task::Stop))));
+            || (cluster.latest_action(rsc, &Task::Promote, node).is_some_and(is_unrunnable)
+                && (!is_unrunnable(start)
+                    || (is_active && is_kept_from(cluster, rsc, &Task::Stop))));
         if !runs_unpromoted
             || (cluster[rsc].running_on.is_empty()
                 && !(cluster.verdict.is_planned && belongs_in_graph(cluster, start)))
@@ -94,26 +95,13 @@ fn monitor_blocked_promotions(cluster: &mut Cluster, unpromoted_ops: Vec<Unpromo
     }
 }
 
-/// Whether the graph neither promotes nor stops an instance, and no earlier action can. An asymmetric
-/// order makes the actions that it prevents optional, so they do not count as blocked.
-fn stays_as_it_is(cluster: &Cluster, rsc: RscIdx) -> bool {
-    let [node] = cluster[rsc].running_on[..] else { return false };
-    let is_in_graph = |task| {
-        cluster
-            .latest_action(rsc, task, Some(node))
-            .is_some_and(|idx| belongs_in_graph(cluster, idx))
-    };
-    cluster.verdict.is_planned
-        && cluster[rsc].assigned_node() == Some(node)
-        && cluster[rsc].pending_task.is_none()
-        && !cluster.is_claimed_on(rsc, node)
-        && ![Task::Promote, Task::Stop].iter().any(is_in_graph)
-}
-
-/// [SCHED-66] Starts the missing operations of a resource whose stop or demotion is blocked.
+/// [SCHED-66] Starts the missing operations of a resource that keeps running although a change was
+/// planned for it or for its clone.
 fn monitor_blocked_stops(cluster: &mut Cluster, missing_ops: Vec<MissingOp>) {
     for MissingOp { rsc, node, op } in missing_ops {
-        if ![Task::Stop, Task::Demote].iter().any(|task| is_kept_from(cluster, rsc, task)) {
+        let is_kept =
+            [Task::Stop, Task::Demote].iter().any(|task| is_kept_from(cluster, rsc, task));
+        if !is_kept && !waits_in_vain(cluster, rsc, node, &op) {
             continue;
         }
         let demote = cluster.latest_action(rsc, &Task::Demote, None);
@@ -153,21 +141,47 @@ fn order_after_connection(cluster: &mut Cluster, monitor: ActionIdx) {
     cluster.actions.order(start, monitor, AFTER);
 }
 
-/// Whether a healthy resource keeps running on a node that can monitor it, because `task`, its
-/// stop or demotion, is blocked. This counts only in an input from the planner.
+/// Whether an operation of a resource that stays as it is waits for an action that cannot run, such
+/// as a repeated promotion.
+fn waits_in_vain(cluster: &Cluster, rsc: RscIdx, node: NodeIdx, op: &RecurringOp) -> bool {
+    let found = cluster.actions.find_on_node(&cluster[rsc].actions, |key| key == op.key, node);
+    found.into_iter().any(|idx| is_blocked(cluster, idx)) && stays_as_it_is(cluster, rsc)
+}
+
+/// Whether the graph changes neither the role nor the node of a resource that can be monitored. An
+/// asymmetric order makes the actions that it prevents optional, so they do not count as blocked.
+fn stays_as_it_is(cluster: &Cluster, rsc: RscIdx) -> bool {
+    let changes = |idx: &ActionIdx| {
+        let task = &cluster.actions[*idx].task;
+        matches!(task, Task::Start | Task::Stop | Task::Promote | Task::Demote)
+            && belongs_in_graph(cluster, *idx)
+    };
+    can_be_monitored(cluster, rsc) && !cluster[rsc].actions.iter().any(changes)
+}
+
+/// Whether a resource that can be monitored keeps running because `task`, its stop or demotion, is
+/// blocked.
 fn is_kept_from(cluster: &Cluster, rsc: RscIdx, task: &Task) -> bool {
+    let action = cluster.latest_action(rsc, task, cluster[rsc].running_on.first().copied());
+    can_be_monitored(cluster, rsc) && action.is_some_and(|idx| is_blocked(cluster, idx))
+}
+
+/// Whether an action is required and cannot run.
+fn is_blocked(cluster: &Cluster, idx: ActionIdx) -> bool {
+    !cluster.actions[idx].flags.intersects(ActionFlags::RUNNABLE | ActionFlags::OPTIONAL)
+}
+
+/// Whether a healthy resource is active on one node that can monitor it. This counts only in an input
+/// from the planner.
+fn can_be_monitored(cluster: &Cluster, rsc: RscIdx) -> bool {
     let resource = &cluster[rsc];
     let [node] = resource.running_on[..] else { return false };
-    let is_blocked = |idx: ActionIdx| {
-        !cluster.actions[idx].flags.intersects(ActionFlags::RUNNABLE | ActionFlags::OPTIONAL)
-    };
     let migration = || cluster.latest_action(rsc, &Task::MigrateTo, None);
     let is_connected = cluster[node].connection.is_none_or(|connection| {
         let hosts = &cluster[connection].running_on;
         cluster[connection].assigned_node().is_some_and(|host| *hosts == [host])
     });
     cluster.verdict.is_planned
-        && cluster.latest_action(rsc, task, Some(node)).is_some_and(is_blocked)
         && !migration().is_some_and(|idx| belongs_in_graph(cluster, idx))
         && resource.is(RscFlags::MANAGED)
         && !resource.flags.intersects(RscFlags::FAILED | RscFlags::REMOVED)

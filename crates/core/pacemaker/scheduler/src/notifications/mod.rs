@@ -14,6 +14,7 @@ use pcmk_types::Task;
 use pcmk_types::key::notify_key;
 use pcmk_types::score::INFINITY;
 use sansio::mutant;
+use sched_model::action::Action;
 use sched_model::{ActionFlags, ActionIdx, Cluster, OrderingFlags, RscFlags, RscIdx};
 
 use self::delivery::{notify_instances, post_notify_instance};
@@ -171,6 +172,8 @@ impl Notifications {
                     cluster.actions[event].flags.insert(ActionFlags::RUNNABLE);
                     pseudo_actions.insert(event);
                 }
+                // The clone's next start, stop or change of role may be blocked.
+                detach_inputs(cluster, begin, |input| !input.is(ActionFlags::RUNNABLE));
                 for (rsc, node) in owed.receivers {
                     post_notify_instance(cluster, rsc, node, events, &env);
                 }
@@ -310,14 +313,20 @@ fn post_after_member_starts(
     for start in starts {
         cluster.actions.order(start, begin, OrderingFlags::ORDERED);
     }
-    for idx in 0..cluster.actions[begin].before.len() {
-        let input = &cluster.actions[cluster.actions[begin].before[idx].action];
-        if input.task == Task::Running || !input.is(ActionFlags::RUNNABLE) {
-            cluster.actions[begin].before[idx].relation = OrderingFlags::empty();
-        }
-    }
+    detach_inputs(cluster, begin, |input| {
+        input.task == Task::Running || !input.is(ActionFlags::RUNNABLE)
+    });
     for event in [begin, confirmed] {
         cluster.actions[event].flags.insert(ActionFlags::RUNNABLE);
+    }
+}
+
+/// Lets an action run without those of its inputs that `is_detached` selects.
+fn detach_inputs(cluster: &mut Cluster, action: ActionIdx, is_detached: impl Fn(&Action) -> bool) {
+    for idx in 0..cluster.actions[action].before.len() {
+        if is_detached(&cluster.actions[cluster.actions[action].before[idx].action]) {
+            cluster.actions[action].before[idx].relation = OrderingFlags::empty();
+        }
     }
 }
 

@@ -124,6 +124,27 @@ fn an_instance_whose_demotion_is_blocked_stays_monitored() {
     assert_sequence(&demoted, &["db_monitor_9000", "db_demote_0", "db_monitor_2000"]);
 }
 
+/// [SCHED-66] The prerequisite of the promotion is blocked on node two.
+#[test]
+fn a_promoted_instance_whose_promotion_cannot_be_repeated_gets_its_monitor() {
+    let ops = "<operations><op id='p' name='monitor' interval='9s' role='Promoted'/></operations>";
+    let meta = [("promotable", "true"), ("clone-max", "1")];
+    let small = |status| {
+        without_probes(2)
+            .option("shutdown-lock", "true")
+            .primitive("base", &[], "")
+            .resource(&collective("clone", "dbs", &meta, &primitive("db", &[], ops)))
+            .constraint("<rsc_order id='o' first='base' then='dbs' then-action='promote'/>")
+            .attribute(0, "master-db", "5")
+            .ran(0, "db", "promote", 0)
+            .ran(1, "base", "start", 0)
+            .state(1, LOST)
+            .status(status)
+    };
+    assert_eq!(monitors(&small("")), [""; 0]);
+    assert_eq!(monitors(&small(PLANNED)), ["db_monitor_9000 one"]);
+}
+
 /// [SCHED-21]
 #[test]
 fn an_instance_whose_stop_and_promotion_are_blocked_keeps_its_monitor() {

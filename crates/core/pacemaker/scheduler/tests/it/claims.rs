@@ -83,6 +83,27 @@ fn owed_start(on_two: String) -> TestCluster {
         .history(0, history.to_text(Form::UNFORMATTED))
 }
 
+/// [CLAIM-10] The prerequisite of the promotion is blocked on node two.
+#[test]
+fn an_owed_notification_does_not_wait_for_a_blocked_promotion() {
+    let mut history = Document::parse(entry("db", "promote", 0).as_bytes()).unwrap();
+    let root = history.root().id();
+    OwedNotification { task: Task::Promote, nodes: "one" }.write(&mut history, root);
+    let meta = [("promotable", "true"), ("notify", "true"), ("clone-max", "1")];
+    let actions = without_probes(2)
+        .option("shutdown-lock", "true")
+        .primitive("base", &[], "")
+        .resource(&collective("clone", "dbs", &meta, &primitive("db", &[], "")))
+        .constraint("<rsc_order id='o' first='base' then='dbs' then-action='promote'/>")
+        .attribute(0, "master-db", "5")
+        .history(0, history.to_text(Form::UNFORMATTED))
+        .ran(1, "base", "start", 0)
+        .state(1, LOST)
+        .status(PLANNED)
+        .actions();
+    assert!(actions.contains(&"db_post_notify_promote_0 one".to_owned()), "{actions:?}");
+}
+
 #[test]
 fn an_owed_notification_waits_for_a_pending_start() {
     let pending = entry("db", "start", 193).replace("op-status='0'", "op-status='-1'");
