@@ -270,8 +270,15 @@ fn too_costly(acl: &Acl) -> AccessDenied {
 /// access to create such scaffolding around the elements that the user may write.
 fn is_scaffolding(node: NodeRef<'_>) -> bool {
     match node.kind() {
-        Kind::Element => node.attrs().all(|attr| attr.name == "id"),
+        Kind::Element => node.attrs().all(|attr| attr.name == "id") && !has_own_effect(node),
         Kind::Comment => true,
         Kind::Text | Kind::CData => false,
     }
+}
+
+/// Whether an element changes the cluster's behaviour even without attributes and children. The ID of
+/// a reference names another element, and `select` limits the events of an alert.
+fn has_own_effect(element: NodeRef<'_>) -> bool {
+    let name = element.name();
+    matches!(name, "obj_ref" | "resource_ref" | "select") || name.starts_with("select_")
 }

@@ -117,6 +117,20 @@ pub(super) fn creating_needs_permission_in_the_document_after() {
     refusal(&doc, opened);
 }
 
+/// A tag or a resource set with one more member can stop that resource.
+#[test]
+fn a_reference_is_not_scaffolding() {
+    let doc = cib_for_alice("read /cib");
+    for (container, name) in
+        [("tag", "obj_ref"), ("resource_set", "resource_ref"), ("alert", "select")]
+    {
+        refusal(&doc, |doc| {
+            let parent = add(doc, named(doc, "configuration"), container, &[("id", "new")]);
+            add(doc, parent, name, &[("id", "b")]);
+        });
+    }
+}
+
 /// CVE-2015-1867: additions were not checked, so a read-only user could become an administrator.
 #[test]
 pub(super) fn who_may_only_read_gives_himself_nothing() {
