@@ -13,7 +13,7 @@ use super::device::{Registrant, WATCHDOG};
 use super::ids::SearchId;
 use super::replies::NotificationKind;
 use super::requester::Requester;
-use super::topology::{Topology, TopologyLevel};
+use super::topology::{LevelError, LevelTarget, Topology, TopologyLevel};
 use super::{Engine, FencingConfig, Timer};
 
 /// How long queries wait for the first configuration. After that, they are answered with the
@@ -38,6 +38,18 @@ impl ConfigState {
     /// Whether the devices may be about to change, so that new searches must wait.
     pub(super) fn is_reading(&self) -> bool {
         self.is_reading
+    }
+
+    /// Refuses a client's removal of a level that the CIB has. This node would otherwise fence with
+    /// fewer devices than the configuration requires, such as one of two power feeds.
+    pub(super) fn check_removal(&self, level: &TopologyLevel) -> Result<(), LevelError> {
+        let key = |it: &TopologyLevel| it.target.as_ref().map(LevelTarget::key);
+        let is_removed =
+            |it: &&TopologyLevel| key(it) == key(level) && [0, it.index].contains(&level.index);
+        match self.cib_levels.iter().find(is_removed) {
+            Some(found) => Err(LevelError::Configured { id: found.id.clone().unwrap_or_default() }),
+            None => Ok(()),
+        }
     }
 
     /// Whether no configuration has been read yet, so that no operation may begin.

@@ -96,7 +96,8 @@ impl Engine {
         self.operations.values().filter(|operation| operation.is_pending_here()).count()
     }
 
-    /// Whether the same action has succeeded on the target within the client's `--tolerance`.
+    /// Whether the same action has succeeded on the target within the client's `--tolerance`, and
+    /// nothing has undone it since.
     pub(super) fn was_fenced_recently(
         &mut self,
         now: Now,
@@ -112,7 +113,21 @@ impl Engine {
                 // recent.
                 && operation.completed_at.0.abs_diff(epoch_s(now)) <= tolerance_s.unsigned_abs()
         };
-        let recent = self.operations.values().find(is_recent).filter(|_| tolerance_s > 0);
+        let is_undone = |earlier: &Operation| {
+            self.operations.values().any(|it| {
+                let is_opposite = match action {
+                    "off" => it.action != "off",
+                    "on" => it.action != "on",
+                    _ => false,
+                };
+                it.state == State::Done
+                    && it.has_target(target)
+                    && is_opposite
+                    && it.completed_at >= earlier.completed_at
+            })
+        };
+        let recent = self.operations.values().filter(is_recent).find(|it| !is_undone(it));
+        let recent = recent.filter(|_| tolerance_s > 0);
         let Some(recent) = recent else { return false };
         let text = format!(
             "Target {target} was fenced ({action}) less than {tolerance_s}s ago by {} on behalf of {}",

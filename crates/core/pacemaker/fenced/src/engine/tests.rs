@@ -313,6 +313,33 @@ fn tolerance_and_history_cleanup_ignore_the_case_of_a_name() {
 }
 
 #[test]
+fn tolerance_does_not_skip_an_action_that_has_been_undone() {
+    let mut bench = Bench::new();
+    bench.register("f", "fence_x", "");
+    for action in ["off", "reboot"] {
+        assert!(bench.fence("n3", action, "").is_ok());
+        bench.now.wall.0 += 1_000_000_000;
+    }
+    let mut is_skipped = |action| bench.engine.was_fenced_recently(bench.now, "n3", action, 300);
+    assert_eq!([is_skipped("off"), is_skipped("reboot")], [false, true]);
+}
+
+#[test]
+fn a_client_cannot_remove_a_level_of_the_cib() {
+    let level =
+        |index| format!("<fencing-level id='1' index='{index}' target='n3' devices='f,g'/>");
+    let element = Message::parse(level(1).as_bytes()).expect("XML");
+    let levels = vec![topology::TopologyLevel::read(element.node(element.root()))];
+    let mut bench = Bench::new();
+    bench
+        .engine
+        .apply_config(bench.now, Some(FencingConfig { levels, ..FencingConfig::default() }));
+    let is_removed =
+        [0, 1, 2].map(|index| bench.request("st_level_remove", "", &level(index)).is_ok());
+    assert_eq!(is_removed, [false, false, true]);
+}
+
+#[test]
 fn a_registered_level_survives_an_unrelated_configuration_change() {
     let mut bench = Bench::new();
     bench.register("a", "fence_x", "");

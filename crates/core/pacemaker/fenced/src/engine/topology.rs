@@ -82,6 +82,8 @@ pub(crate) enum LevelError {
     InvalidIndex { index: i32, id: String },
     #[error("Invalid level number '{index}' for topology level {id}")]
     InvalidIndexToRemove { index: i32, id: String },
+    #[error("Topology level '{id}' is configured in the CIB. Remove it there")]
+    Configured { id: String },
 }
 
 /// The levels that were registered for one target specification.

@@ -67,7 +67,8 @@ impl Engine {
                 self.level_change_result(&level, outcome)
             }
             (Registration::RemoveLevel, Some(level), _) => {
-                let outcome = self.topology.remove(&level);
+                let outcome =
+                    self.config.check_removal(&level).and_then(|()| self.topology.remove(&level));
                 self.level_change_result(&level, outcome)
             }
             (Registration::AddDevice, _, Some(node)) => self.register_for_client(now, node),
