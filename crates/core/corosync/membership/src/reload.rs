@@ -155,7 +155,9 @@ impl Reloader {
         debug_assert!(!self.vote.has_voted(), "no read follows a ballot");
         if request.round.is_some() && request.round == self.vote.open_round() {
             let answer = match PreparedReload::new(files.clone(), running, out) {
-                Ok(prepared) => proposal::answer(running.config, &prepared, knet),
+                Ok(prepared) => {
+                    proposal::answer(running.config, &prepared, self.vote.members(), knet)
+                }
                 Err(failure) => Answer::Refused(failure.to_string()),
             };
             return Some(AfterRead::Vote(self.vote.cast(answer, files, request.clients)));

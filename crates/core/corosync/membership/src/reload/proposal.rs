@@ -19,13 +19,35 @@ use crate::kronosnet::KnetTransport;
 const CLUSTER_SECTIONS: [&str; 3] = ["totem.", "nodelist.", "quorum."];
 
 /// This node's answer for valid files. The caller fills in `is_requester`.
-pub(super) fn answer(old: &Config, new: &PreparedReload, knet: Option<&KnetTransport>) -> Answer {
+pub(super) fn answer(
+    old: &Config,
+    new: &PreparedReload,
+    members: &BTreeSet<Node>,
+    knet: Option<&KnetTransport>,
+) -> Answer {
+    // That member refuses the files too, but its vote is ignored because they do not list its ID.
+    if let Some((Node(id), Node(new_id))) =
+        renumbered_member(&old.links, &new.config.links, members)
+    {
+        return Answer::Refused(format!(
+            "they give the address of the running node {id} to node {new_id}. Stop that node first"
+        ));
+    }
     match knet.and_then(|knet| unreachable_node(old, &new.config, knet)) {
         Some(Node(id)) => Answer::Refused(format!(
             "they remove the only working link to node {id}. Repair another link first"
         )),
         None => Answer::Ready(proposal(old, new)),
     }
+}
+
+/// A member of the ring whose address the new links give to another node, and that other node.
+fn renumbered_member(old: &[Link], new: &[Link], members: &BTreeSet<Node>) -> Option<(Node, Node)> {
+    let entries = || new.iter().flat_map(|link| &link.members);
+    let running = old.iter().flat_map(|link| &link.members).filter(|it| members.contains(&it.node));
+    running.filter(|it| !entries().any(|new| new.node == it.node)).find_map(|removed| {
+        Some((removed.node, entries().find(|it| it.address == removed.address)?.node))
+    })
 }
 
 /// A listed node whose working links the new files all remove. `None` if the files add a link,

@@ -54,6 +54,10 @@ impl ReloadVote {
         Self { me, is_voter, members, voters, round: Round::default(), open: None }
     }
 
+    pub(super) fn members(&self) -> &BTreeSet<Node> {
+        &self.members
+    }
+
     pub(super) fn open_round(&self) -> Option<Round> {
         self.open.is_some().then_some(self.round)
     }

@@ -34,6 +34,19 @@ fn a_change_that_one_member_lacks_or_refuses_reaches_no_member() {
     assert_eq!((ring.ring_id(), ring.logged(3, "run chown root")), (id, 1));
 }
 
+#[test]
+fn a_running_node_does_not_get_a_new_id() {
+    let ring = Ring::form(&format!("{OURS},all:tools=ours"), USUAL);
+    let id = ring.ring_id();
+    for node in NODES {
+        ring.sh(node, &format!("sed -i 's/nodeid: 3/nodeid: 4/' {CONF}"));
+    }
+    let output = ring.sh(1, "! corosync-cfgtool -R 2>&1");
+    assert!(output.contains("the running node 3 to node 4"), "{output}");
+    ring.with_traffic(20, || {});
+    assert_eq!(ring.ring_id(), id);
+}
+
 /// Node 1 reloads the new file. Node 2 gets it later, and never receives a reload request.
 #[test]
 fn a_stale_member_keeps_a_new_node_out_until_its_file_arrives() {
