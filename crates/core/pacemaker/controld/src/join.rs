@@ -31,8 +31,8 @@ pub(crate) const WAS_FENCED: &str = "was_fenced";
 pub(crate) const IS_COMPLETE: &str = "history_is_complete";
 /// In a join request: whether the node has had quorum ever since its last join.
 pub(crate) const KEPT_QUORUM: &str = "kept_quorum";
-/// In a join request: [`InquorateChanges::base_epoch`].
-pub(crate) const BASE_EPOCH: &str = "inquorate_since_epoch";
+/// In a join request: the node's [`InquorateChanges`]. In a result: those of the CIB that was synced.
+pub(crate) const INQUORATE_CHANGES: &str = "inquorate_changes";
 /// In a join request: the [`Revocations`] of a node that has joined before.
 pub(crate) const REVOKED_TICKETS: &str = "revoked_tickets";
 
@@ -180,8 +180,8 @@ impl MemberJoin<'_> {
             .with(crate::probe_queue::SUPPORTED, "true")
             .with(FEATURE_LIMIT, &self.fsm.max_feature_set().to_string())
             .with(KEPT_QUORUM, &self.nodes.has_kept_quorum().to_string());
-        if let Some(epoch) = self.state.inquorate_changes.base_epoch() {
-            request = request.with(BASE_EPOCH, &epoch.to_string());
+        if !self.state.inquorate_changes.is_empty() {
+            request = request.with(INQUORATE_CHANGES, &self.state.inquorate_changes.to_string());
         }
         if !self.state.revocations.is_empty() {
             request = request.with(REVOKED_TICKETS, &self.state.revocations.to_string());
@@ -212,7 +212,11 @@ impl MemberJoin<'_> {
         self.fsm.settle_feature_set();
         self.nodes.note_join();
         if self.nodes.is_quorate() {
-            self.state.inquorate_changes.clear();
+            self.state.inquorate_changes = InquorateChanges::default();
+        } else if let Some(text) =
+            result.attr(INQUORATE_CHANGES).filter(|_| self.state.inquorate_changes.is_empty())
+        {
+            self.state.inquorate_changes = InquorateChanges::parse(text);
         }
         let (name, feature_set) = (self.nodes.local_name(), self.fsm.feature_set().to_string());
         self.attrd.set(self.rt, name, "#feature-set", Some(&feature_set));

@@ -76,26 +76,25 @@ fn a_higher_epoch_without_quorum_wins_with_a_warning() {
 fn more_changes_without_quorum_win_only_if_the_quorate_partition_has_made_none() {
     let rounds = [[(75, 1, "n2", true), MINORITY], [(81, 0, "n2", true), MINORITY]];
     assert_eq!(
-        requests_with("inquorate_since_epoch='74'", &rounds),
+        requests_with("inquorate_changes='75-80:n3'", &rounds),
         ["81 n2", "n2, which had quorum", "cib_sync n2"]
     );
     assert_eq!(
-        requests_with("inquorate_since_epoch='75'", &rounds[..1]),
+        requests_with("inquorate_changes='76-80:n3'", &rounds[..1]),
         ["warning", "cib_sync n3"]
     );
 }
 
 #[test]
-fn a_node_reports_the_epoch_before_its_changes_without_quorum() {
-    const EDIT: &str = "cib_op='cib_replace' cib_clientname='cibadmin'";
-    const SYNC: &str = "cib_op='cib_replace' cib_clientname='crmd'";
+fn a_node_reports_its_changes_without_quorum() {
+    const EDIT: &str = "cib_op='cib_replace' cib_clientname='cibadmin' src='n1'";
+    const SYNC: &str = "cib_op='cib_replace' cib_clientname='crmd' src='n2'";
     for (changes, expected) in [
-        (&[(false, EDIT, 7, 8), (false, EDIT, 8, 9)][..], Some(7)),
-        (&[(false, EDIT, 7, 8), (false, SYNC, 8, 8), (true, EDIT, 8, 8)], Some(7)),
-        (&[(false, EDIT, 7, 7)], None),
-        (&[(false, EDIT, 7, 8), (true, EDIT, 8, 9)], None),
+        (&[(false, EDIT, 7, 8), (false, EDIT, 8, 9)][..], Some("8-9:n1")),
+        (&[(false, EDIT, 7, 8), (false, SYNC, 8, 8), (true, EDIT, 8, 9)], Some("8-8:n1")),
+        (&[(false, EDIT, 7, 7), (true, EDIT, 7, 8)], None),
         (&[(false, EDIT, 7, 8), (false, SYNC, 8, 20)], None),
-        (&[(false, SYNC, 7, 20), (false, EDIT, 20, 21)], Some(20)),
+        (&[(false, SYNC, 7, 20), (false, EDIT, 20, 21)], Some("21-21:n1")),
     ] {
         let mut kit = Kit::member();
         for (is_quorate, head, from, to) in changes {
@@ -107,12 +106,28 @@ fn a_node_reports_the_epoch_before_its_changes_without_quorum() {
             );
             kit.event("cib_shm", &diff);
         }
-        kit.sent.clear();
-        let head = "crm_sys_to='crmd' crm_sys_from='dc' join_id='8' crm_feature_set='3.19.6'";
-        kit.receive(2, &message("join_offer", head, ""));
-        let (_, request) = kit.sent.iter().find(|(_, it)| it.contains("kept_quorum")).unwrap();
-        let reported = request.split_once("inquorate_since_epoch=\"");
-        let reported = reported.and_then(|(_, rest)| rest.split('"').next()?.parse::<u32>().ok());
-        assert_eq!(reported, expected, "{changes:?}");
+        assert_eq!(reported_changes(&mut kit).as_deref(), expected, "{changes:?}");
     }
+}
+
+#[test]
+fn a_node_takes_over_the_changes_of_a_sync_until_it_joins_with_quorum() {
+    let mut kit = Kit::member();
+    for (is_quorate, expected) in [(false, Some("8-9:n2")), (true, None)] {
+        kit.core.nodes.set_quorate(is_quorate);
+        kit.receive(2, &message("join_offer", FROM_DC, ""));
+        let head = format!("{FROM_DC} join_ack_nack='true' inquorate_changes='8-9:n2'");
+        kit.receive(2, &message("join_ack_nack", &head, ""));
+        assert_eq!(reported_changes(&mut kit).as_deref(), expected);
+    }
+}
+
+const FROM_DC: &str = "crm_sys_to='crmd' crm_sys_from='dc' join_id='8' crm_feature_set='3.19.6'";
+
+/// What the node reports in its answer to an offer.
+fn reported_changes(kit: &mut Kit) -> Option<String> {
+    kit.sent.clear();
+    kit.receive(2, &message("join_offer", FROM_DC, ""));
+    let (_, request) = kit.sent.iter().find(|(_, it)| it.contains("kept_quorum")).unwrap();
+    request.split_once("inquorate_changes=\"")?.1.split('"').next().map(str::to_owned)
 }

@@ -2,6 +2,7 @@
 //!
 //! The versions alone only tell which partition had more changes.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use cib::{CallOptions, Operation};
@@ -11,7 +12,8 @@ use sansio::edge::Level;
 
 use super::{DcJoin, RestartRound};
 use crate::fsm::State;
-use crate::join::{BASE_EPOCH, KEPT_QUORUM, REVOKED_TICKETS};
+use crate::inquorate_changes::{InquorateChanges, LastChange, is_controller};
+use crate::join::{INQUORATE_CHANGES, KEPT_QUORUM, REVOKED_TICKETS};
 use crate::links::cib::{CibReply, CibRequest, Purpose};
 use crate::message::data;
 use crate::nodes::{JoinPhase, Nodes};
@@ -26,15 +28,33 @@ struct Report {
     revoked: String,
     admin_epoch: u64,
     epoch: u64,
-    /// The `epoch` after which every change was made without quorum.
-    base_epoch: Option<u64>,
+    changes: InquorateChanges,
     /// The node that requested the last change of the configuration.
     origin: Option<String>,
+    /// Whether a controller has made that change.
+    is_automatic: bool,
 }
 
 impl Report {
     fn version(&self) -> (u64, u64) {
         (self.admin_epoch, self.epoch)
+    }
+
+    /// Whether this node has a change that `best` lacks, and that must take precedence over the
+    /// changes that `best` has made without quorum. A higher `admin_epoch` overrides that.
+    fn outranks(&self, best: &Self) -> bool {
+        // A change reaches at least the partition of its origin, so the last changes of two
+        // partitions differ in that.
+        let is_tie = self.version() == best.version() && self.origin != best.origin;
+        let last = LastChange {
+            epoch: self.epoch,
+            origin: self.origin.as_deref(),
+            is_automatic: self.is_automatic,
+        };
+        (is_tie && self.has_kept_quorum && !best.has_kept_quorum)
+            || (self.admin_epoch == best.admin_epoch
+                && self.changes.is_empty()
+                && best.changes.conflict_with(best.epoch, last))
     }
 }
 
@@ -58,22 +78,33 @@ impl Partitions {
             revoked: request.attr(REVOKED_TICKETS).unwrap_or_default().to_owned(),
             admin_epoch: counter("admin_epoch"),
             epoch: counter("epoch"),
-            base_epoch: number(request, BASE_EPOCH),
+            changes: InquorateChanges::parse(request.attr(INQUORATE_CHANGES).unwrap_or_default()),
+            is_automatic: is_controller(data(request).and_then(|it| it.attr("update-client"))),
             origin: data(request).and_then(|it| it.attr("update-origin")).map(str::to_owned),
         };
         self.0.insert(node.to_owned(), report);
     }
 
-    /// A node that has kept quorum, if `source` has not. A round lasts until the next election, so
-    /// a node that is not admitted now may have restarted since its request.
+    /// A node that has kept quorum, if `source` has not.
     pub(super) fn quorate_instead_of(&self, source: &str, nodes: &Nodes) -> Option<&str> {
         self.0.get(source).filter(|it| !it.has_kept_quorum)?;
+        self.admitted(nodes).find(|(_, it)| it.has_kept_quorum).map(|(name, _)| name)
+    }
+
+    /// A round lasts until the next election, so a node that is not admitted now may have restarted
+    /// since its request.
+    fn admitted<'a>(&'a self, nodes: &Nodes) -> impl Iterator<Item = (&'a str, &'a Report)> {
         let is_admitted = |name: &str| {
             nodes.id_of(name).is_some_and(|it| nodes.roster().get(it).join >= JoinPhase::Integrated)
         };
-        let mut reports = self.0.iter();
-        let found = reports.find(|(name, it)| it.has_kept_quorum && is_admitted(name));
-        found.map(|(name, _)| name.as_str())
+        self.0
+            .iter()
+            .map(|(name, it)| (name.as_str(), it))
+            .filter(move |(name, _)| is_admitted(name))
+    }
+
+    pub(super) fn inquorate_changes_of(&self, node: &str) -> Option<String> {
+        self.0.get(node).filter(|it| !it.changes.is_empty()).map(|it| it.changes.to_string())
     }
 
     /// The revocations that the nodes other than `except` have reported.
@@ -84,18 +115,11 @@ impl Partitions {
         all
     }
 
-    /// Whether `quorate` has a change that `best` lacks. A higher `admin_epoch` overrides that.
-    fn have_diverged(&self, best: &Report, quorate: &Report) -> bool {
-        // A change reaches at least the partition of its origin, so the last changes of two
-        // partitions differ in that.
-        if best.version() == quorate.version() {
-            return best.origin != quorate.origin;
-        }
-        // A node that has received the changes in a sync does not know when they were made.
-        let copies =
-            self.0.values().filter(|it| it.version() == best.version() && it.origin == best.origin);
-        let base_epoch = copies.filter_map(|it| it.base_epoch).min();
-        best.admin_epoch == quorate.admin_epoch && base_epoch.is_some_and(|it| it < quorate.epoch)
+    /// The node whose configuration must win against that of `best`, although its version is lower.
+    fn rival_of(&self, best: &str, nodes: &Nodes) -> Option<&str> {
+        let best = self.0.get(best)?;
+        let rivals = self.admitted(nodes).filter(|(_, it)| it.outranks(best));
+        rivals.min_by_key(|(_, it)| (!it.has_kept_quorum, Reverse(it.epoch))).map(|(name, _)| name)
     }
 }
 
@@ -105,11 +129,8 @@ impl DcJoin<'_> {
     /// quorate one. Returns whether the sync must wait for the reply.
     pub(super) fn prefer_quorate_changes(&mut self, best: &str) -> bool {
         let partitions = &self.round.partitions;
-        let quorate = partitions.quorate_instead_of(best, self.nodes);
-        let Some(host) = quorate.filter(|_| self.round.conflict.is_none()) else { return false };
-        if !partitions.have_diverged(&partitions.0[best], &partitions.0[host]) {
-            return false;
-        }
+        let rival = partitions.rival_of(best, self.nodes);
+        let Some(host) = rival.filter(|_| self.round.conflict.is_none()) else { return false };
         let epoch = partitions.0[best].epoch.saturating_add(1).to_string();
         self.rt.log(
             Level::Info,
@@ -130,7 +151,8 @@ impl DcJoin<'_> {
     pub(super) fn log_lost_changes(&mut self, source: &str) {
         let partitions = &self.round.partitions;
         if let Some(conflict) = &self.round.conflict {
-            let is_quorate = partitions.0.get(source).is_some_and(|it| it.has_kept_quorum);
+            let is_quorate = source == conflict.quorate
+                || partitions.0.get(source).is_some_and(|it| it.has_kept_quorum);
             let (had, loser) = if is_quorate {
                 ("had", &conflict.inquorate)
             } else {
@@ -145,7 +167,7 @@ impl DcJoin<'_> {
             && partitions.0[host].version() != partitions.0[source].version()
         {
             let text = format!(
-                "Taking the configuration of {source}, which had no quorum, because its epoch is higher. \
+                "Taking the configuration of {source}, which had no quorum, because its version is higher. \
                  If it lacks changes that were made on {host}, repeat them"
             );
             self.rt.log(Level::Warning, text);
