@@ -351,8 +351,18 @@ fn a_node_with_a_full_disk_keeps_its_old_secret() {
         let last = after_set(&["touch /tmp/remote", "cibsecret sync", &resize, set]);
         assert!(last.contains(&format!("ends with {status}\n")), "{size}: {last}");
         assert!(last.contains(&format!("/n2/secrets/db/passwd:{value}")), "{size}: {last}");
-        assert!(!last.contains("secrets.new\n"), "{size}: {last}");
+        assert!(!last.contains("700 /var/lib/pacemaker/n2/secrets.new"), "{size}: {last}");
     }
+}
+
+#[test]
+fn concurrent_commands_keep_their_secrets_apart() {
+    let both = "(for id in a b c d; do cibsecret -C set $id key $id-value & done; wait)";
+    let last = after_set(&["touch /tmp/remote", both]);
+    for id in ["a", "b", "c", "d"] {
+        assert!(last.contains(&format!("/n2/secrets/{id}/key:{id}-value\n")), "{last}");
+    }
+    assert!(last.contains("\n700 /var/lib/pacemaker/n2/secrets\n"), "{last}");
 }
 
 #[test]

@@ -115,7 +115,6 @@ const ACTIONS: &[&str] = &[
     "--validate -r x",
     "--force-start --class ocf --provider pacemaker --agent Dummy",
     "--force-start --class ocf --provider pacemaker --agent Dummy fake=1",
-    "--force-start --class ocf --provider pacemaker --agent Dummy 'fake=a b'",
     "--force-stop -Q --class ocf --provider pacemaker --agent Dummy",
     "--force-check --class ocf --provider testing --agent fails",
     "--force-check --class ocf --provider testing --agent plain",
@@ -262,6 +261,15 @@ fn an_invalid_override_is_named() {
     let stderr = String::from_utf8_lossy(&output.stderr);
     assert_eq!(stderr, "crm_resource: Error parsing 'wrong' as a name=value pair\n");
     assert_eq!(output.status.code(), Some(64));
+}
+
+/// Upstream uses only the first word.
+#[test]
+fn an_override_keeps_all_its_words() {
+    let args = words("--force-start --class ocf --provider pacemaker --agent Dummy 'fake=a b'");
+    let output = run_in_sandbox(install_agents().path(), crate::OURS, &args);
+    let stdout = String::from_utf8_lossy(&output.stdout);
+    assert!(stdout.contains("'fake' = 'a b'"), "{stdout}");
 }
 
 /// Commands of pcs and crmsh that call `crm_resource`.

@@ -7,6 +7,7 @@ mod bundles;
 mod cibadmin;
 mod cibsecret;
 mod collectives;
+mod conflicts;
 mod crm_attribute;
 mod crm_diff;
 mod crm_error;

@@ -12,7 +12,7 @@ use nix::unistd::Pid;
 
 use crate::beside::{Sandbox, Side, words};
 
-fn place() -> Sandbox {
+pub(crate) fn place() -> Sandbox {
     let role = |id: &str, role: &str| {
         format!(
             "<meta_attributes id='{id}-m'><nvpair id='{id}-r' name='target-role' value='{role}'/></meta_attributes>"

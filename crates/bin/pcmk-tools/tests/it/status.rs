@@ -83,7 +83,6 @@ const CHANGES: &[&str] = &[
     "crm_resource -r p1 -U",
     "crm_resource -r p1 -U --expired",
     "crm_resource -r nobody -B -N n1",
-    "crm_resource -r p1 --promoted -B -N n1",
     "crm_resource -r p2 -D -t primitive",
     "crm_resource -r p2 -D",
     "crm_resource -C -r nobody",

@@ -1,5 +1,6 @@
 //! Finds the other nodes that are up, and copies secrets to them.
 
+use std::hash::{BuildHasher, RandomState};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
@@ -8,8 +9,9 @@ use super::error::SecretError;
 use crate::cib_source::CibLocation;
 
 const SSH_OPTION: &str = "StrictHostKeyChecking=no";
-/// Where another node receives a copy, so that a full disk or a lost connection damages no secret.
-const STAGING: &str = "/var/lib/pacemaker/lrm/secrets.new";
+/// The start of a directory's name in which another node receives a copy, so that a full disk or a
+/// lost connection damages no secret.
+const STAGING_PREFIX: &str = "/var/lib/pacemaker/lrm/secrets.new-";
 
 /// The program that runs commands on other nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -53,9 +55,10 @@ impl RemoteShell {
         let files = [file.display().to_string(), format!("{}.sign", file.display())];
         let files = files.each_ref().map(String::as_str);
         if file.is_file() {
-            let script = move_files(STAGING, &directory.to_string_lossy());
+            let staging = staging_directory();
+            let script = move_files(&staging, &directory.to_string_lossy());
             return update_each(console, &nodes, "sync", |node| {
-                self.install(console, node, &files, &script)
+                self.install(console, node, (&files, &staging), &script)
             });
         }
         let [resource, parameter] =
@@ -76,31 +79,40 @@ impl RemoteShell {
         }
         let Some(LivePeers { nodes, display_list }) = live_peers(console)? else { return Ok(()) };
         console.info(&format!("syncing {directory} to {display_list} ..."));
-        let copy = format!("{STAGING}/{}", directory.rsplit('/').next().unwrap_or_default());
+        let staging = staging_directory();
+        let copy = format!("{staging}/{}", directory.rsplit('/').next().unwrap_or_default());
         let script = format!(
             r#"test -d {copy} && mkdir -p {directory} && cd {directory} && find . -type f | (while read -r file; do test -e "{copy}/$file" || rm "$file" || exit 1; done) && find . -mindepth 1 -type d -empty -delete && {}"#,
             move_files(&copy, directory)
         );
         update_each(console, &nodes, "sync", |node| {
-            self.install(console, node, &[directory], &script)
+            self.install(console, node, (&[directory], &staging), &script)
         })
     }
 
-    /// Copies `files` into [`STAGING`] on a node, and runs `script` there if the copy is complete.
+    /// Copies `files` into `staging` on a node, and runs `script` there if the copy is complete.
     fn install(
         self,
         console: &Console,
         node: &str,
-        files: &[&str],
+        (files, staging): (&[&str], &str),
         script: &str,
     ) -> Result<(), SecretError> {
-        self.run(console, node, &[&format!("rm -rf {STAGING} && mkdir -p {STAGING}")])?;
-        let result = self
-            .copy(console, node, STAGING, files)
-            .and_then(|()| self.run(console, node, &[&format!("{script} && rm -rf {STAGING}")]));
+        // An interrupted command has left its copy, which would outlast the deletion of its secrets.
+        let remove_old =
+            format!("find {STAGING_PREFIX}* -maxdepth 0 -mmin +10 -exec rm -rf {{}} +");
+        self.run(
+            console,
+            node,
+            &[&format!(
+                "umask 077 && mkdir -p {staging} && {remove_old} 2>/dev/null; test -d {staging}"
+            )],
+        )?;
+        let result = self.copy(console, node, staging, files).and_then(|()| {
+            self.run(console, node, &[&format!("umask 077 && {script} && rm -rf {staging}")])
+        });
         if result.is_err() {
-            // A partial copy would outlast the deletion of its secrets.
-            let _ = self.run(console, node, &["rm", "-rf", STAGING]);
+            let _ = self.run(console, node, &["rm", "-rf", staging]);
         }
         result
     }
@@ -120,7 +132,12 @@ impl RemoteShell {
             Self::Pdsh => select_for_pdsh(&mut command, node).arg("-S"),
             Self::Ssh => command.args(["-o", SSH_OPTION, node]),
         };
-        command.arg("--").args(words).stdin(Stdio::null());
+        // pdsh would replace `%h` and the like.
+        let percent = if self == Self::Pdsh { "%%" } else { "%" };
+        command
+            .arg("--")
+            .args(words.iter().map(|it| it.replace('%', percent)))
+            .stdin(Stdio::null());
         console.run(command)
     }
 
@@ -166,12 +183,17 @@ impl RemoteShell {
     }
 }
 
+/// Each command has its own, because several may run at once, on any node.
+fn staging_directory() -> String {
+    format!("{STAGING_PREFIX}{:016x}", RandomState::new().hash_one(std::process::id()))
+}
+
 /// A shell command that renames each file below `from` to the same path below `to`, so that an
 /// agent finds its secret at all times.
 fn move_files(from: &str, to: &str) -> String {
     let to = quote(to);
     format!(
-        r#"umask 077 && cd {from} && find . -type f | (while read -r file; do mkdir -p {to}/"$(dirname "$file")" && mv -f "$file" {to}/"$file" || exit 1; done)"#
+        r#"cd {from} && find . -type f | (while read -r file; do mkdir -p {to}/"$(dirname "$file")" && mv -f "$file" {to}/"$file" || exit 1; done)"#
     )
 }
 

@@ -45,6 +45,8 @@ impl AttributeKind {
 #[derive(Debug, Default)]
 pub(super) struct Args {
     pub(super) command: Command,
+    /// Each option that selects a command, with its value. Only the last one takes effect.
+    pub(super) selectors: Vec<(&'static str, String)>,
     /// Whether `--resource` was given. Its value is in `command`.
     pub(super) has_resource: bool,
     pub(super) node: Option<String>,
@@ -92,7 +94,10 @@ impl Args {
         let mut command = None;
         for (name, value) in &parsed.options {
             match args.parse_command(name, value, resource)? {
-                Some(selected) => command = Some(selected),
+                Some(selected) => {
+                    command = Some(selected);
+                    args.selectors.push((name, value.clone()));
+                }
                 None => args.parse_modifier(name, value)?,
             }
         }

@@ -28,6 +28,20 @@ pub(super) enum UsageError {
     InvalidTimeout { option: String },
     #[error("Invalid check level setting: {value}")]
     InvalidCheckLevel { value: String },
+    #[error("--{0} cannot be followed by another command. Run them separately")]
+    DroppedCommand(String),
+    #[error("--{0} is given more than once. Run the command for each value")]
+    RepeatedOption(&'static str),
+    #[error(
+        "--xml-file is only read, so this would change the live cluster. To change the file, set CIB_file"
+    )]
+    ChangeWithXmlFile,
+    #[error(
+        "A meta-attribute applies to {0} on all nodes, so it takes no --node. To stop one instance, use --ban"
+    )]
+    MetaWithNode(String),
+    #[error("{0} is not promotable, so a ban with --promoted would have no effect")]
+    NotPromotable(String),
     #[error("--expired requires --clear or -U")]
     ExpiredWithoutClear,
     #[error("non-option ARGV-elements:\n{}", numbered_lines(.0))]

@@ -11,6 +11,7 @@ mod agent_info;
 mod args;
 mod cleanup;
 mod command;
+mod conflicts;
 mod constraints;
 mod definition;
 mod digests;
@@ -73,6 +74,7 @@ pub(crate) fn run(argv0: &str, argv: &[String]) -> ExitCode {
     }
     output.set_quiet(args.quiet);
     let result = validate::validate(&args, &parsed.operands)
+        .and_then(|overrides| conflicts::check_options(&parsed, &args).map(|()| overrides))
         .map_err(CommandError::from)
         .and_then(|overrides| run_command(&args, &overrides, &mut output));
     match result {

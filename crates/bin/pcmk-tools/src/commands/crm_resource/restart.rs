@@ -175,6 +175,12 @@ impl Restart<'_> {
                 result = self.reload("must be started").and_then(|()| self.restore(saved));
             }
         }
+        if is_disconnected && result.is_ok() {
+            let id = &self.id;
+            self.output.error(&format!(
+                "The connection to the CIB was lost. The cluster will start {id} again."
+            ));
+        }
         result
     }
 

@@ -60,7 +60,9 @@ impl Session {
                 .ok_or_else(|| CommandError::NodeNotFound { node: name.clone() })
         });
         let node = node.transpose()?;
-        Ok(Self { cib, cluster, rsc, node, stored })
+        let session = Self { cib, cluster, rsc, node, stored };
+        super::conflicts::check_scope(&session, args)?;
+        Ok(session)
     }
 
     /// The resource of a command that requires one.

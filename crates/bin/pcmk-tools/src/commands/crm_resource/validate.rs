@@ -33,8 +33,11 @@ fn parse_overrides(positional: &[String]) -> Result<Parameters, UsageError> {
         let invalid = || UsageError::InvalidOverride { argument: argument.clone() };
         let (name, value) =
             argument.split_once('=').filter(|(name, _)| !name.is_empty()).ok_or_else(invalid)?;
-        // Upstream ignores everything after the first word of the value.
-        set_parameter(&mut overrides, name, value.split_whitespace().next().ok_or_else(invalid)?);
+        set_parameter(
+            &mut overrides,
+            name,
+            Some(value.trim()).filter(|it| !it.is_empty()).ok_or_else(invalid)?,
+        );
     }
     Ok(overrides)
 }

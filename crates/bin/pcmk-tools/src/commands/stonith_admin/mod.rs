@@ -82,6 +82,17 @@ impl CommandError {
     }
 }
 
+/// A confirmation for a mistyped name releases nothing. One for a removed node can end a hold, so
+/// it is not refused.
+fn warn_if_unknown(target: &str) {
+    let Ok(mut cib) = crate::cib_source::CibSource::open("stonith_admin") else { return };
+    if crate::nodes::find(&mut cib, target).is_err() {
+        crate::print::print_error(&format!(
+            "stonith_admin: Warning: the cluster has no node named '{target}'. Use the name that crm_mon shows\n"
+        ));
+    }
+}
+
 /// Some commands report a failure themselves, or only by the exit status that this returns.
 fn execute(args: &StonithAdminArgs, output: &mut Output) -> Result<ExitCode, CommandError> {
     let is_in_range = (0..=MAX_TIMEOUT_S.into()).contains(&args.timeout_s);
@@ -153,7 +164,10 @@ fn execute_on_fencer(
             let result = client.set_level(&target, level, None);
             result.map_err(|code| CommandError::DeregisterLevel { target, level, code })?;
         }
-        FencerCommand::Confirm { target } => return Ok(status_only(client.confirm(&target))),
+        FencerCommand::Confirm { target } => {
+            warn_if_unknown(&target);
+            return Ok(status_only(client.confirm(&target)));
+        }
         FencerCommand::Last { node } => history::print_last(args, client, &node, output),
         FencerCommand::History { node } => {
             return Ok(status_only(history::print(args, client, &node, output)));

@@ -273,6 +273,8 @@ pub(super) enum UsageError {
     ParameterWithoutName(String),
     #[error("Invalid option: -o {0}: Operation not permitted")]
     ParameterWithoutValue(String),
+    #[error("--{0} cannot be combined with another target or command. Run them separately")]
+    DroppedFencing(&'static str),
     /// The environment has no `OCF_RESKEY_` variable for this parameter.
     #[error("Invalid option: -e {0}")]
     UnsetVariable(String),
@@ -281,6 +283,7 @@ pub(super) enum UsageError {
 impl StonithAdminArgs {
     pub(super) fn parse(parsed: &ParsedArgs) -> Result<Self, UsageError> {
         let command = parse_command(parsed).ok_or(UsageError::NoCommand)?;
+        check_fencing_is_alone(parsed)?;
         let needs_agent = matches!(
             command,
             Command::Validate | Command::Metadata | Command::Fencer(FencerCommand::Register { .. })
@@ -315,6 +318,20 @@ impl StonithAdminArgs {
             verbose: parsed.verbosity() > 0,
             fancy: parsed.has("text-fancy"),
         })
+    }
+}
+
+/// Refuses a fencing, unfencing or confirmation that another command would replace.
+fn check_fencing_is_alone(parsed: &ParsedArgs) -> Result<(), UsageError> {
+    // These are in the order of their precedence.
+    const OTHERS: [&str; 4] = ["deregister-level", "register-level", "history", "last"];
+    const FENCINGS: [&str; 4] = ["confirm", "unfence", "fence", "reboot"];
+    let executed =
+        OTHERS.into_iter().chain(FENCINGS).find_map(|name| Some((name, parsed.value(name)?)));
+    let mut fencings = parsed.options.iter().filter(|(name, _)| FENCINGS.contains(name));
+    match fencings.find(|(name, target)| executed != Some((name, target))) {
+        Some((name, _)) => Err(UsageError::DroppedFencing(name)),
+        None => Ok(()),
     }
 }
 

@@ -93,6 +93,12 @@ impl CrmStandbyArgs {
     }
 }
 
+/// An empty `--node`, as from an unset shell variable, would select the local node.
+fn changes_unnamed_node(options: &[ScriptOption]) -> bool {
+    options.iter().any(|it| matches!(it, ScriptOption::Node(name) if name.is_empty()))
+        && options.iter().any(|it| matches!(it, ScriptOption::Update(_) | ScriptOption::Delete))
+}
+
 fn warn_if_not_boolean(value: &str) {
     if parse_boolean(value).is_none() {
         print_error(&format!(
@@ -103,6 +109,10 @@ fn warn_if_not_boolean(value: &str) {
 
 pub(crate) fn run(_argv0: &str, args: &[String]) -> ExitCode {
     let args = match SCRIPT.parse(args) {
+        Ok(options) if changes_unnamed_node(&options) => {
+            return SCRIPT
+                .usage_error("--node is empty. To change the local node, omit that option");
+        }
         Ok(options) => CrmStandbyArgs::new(options),
         Err(code) => return code,
     };
