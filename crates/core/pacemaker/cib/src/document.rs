@@ -232,7 +232,9 @@ impl Cib {
         change.configuration_changed = raises_epoch
             || call.operation.writes_through()
             || changes::belongs_on_disk(log, &self.document);
-        if dirty && raises_epoch && !call.has(CallOptions::NO_MTIME) {
+        // [CTRL-82] A peer's full sync has the stamps of the real change, which a join compares.
+        let is_full_sync = call.digest.is_some() && !call.increments_version;
+        if dirty && raises_epoch && !is_full_sync && !call.has(CallOptions::NO_MTIME) {
             changes::update_stamps(&mut self.document, call)?;
         }
         match self.validate_change(call) {

@@ -60,11 +60,15 @@ impl InquorateChanges {
         if has_failed || source == target {
             return;
         }
-        // The sync of a join brings another node's configuration. The join's result has its changes.
+        // The sync of a join brings another node's configuration. The join's result has its changes,
+        // and can arrive first.
         if notification.attr("cib_op") == Some("cib_replace")
             && is_controller(notification.attr("cib_clientname"))
         {
-            return self.0.clear();
+            if self.0.last().is_some_and(|it| it.last_epoch != target) {
+                self.0.clear();
+            }
+            return;
         }
         if is_quorate {
             return;
@@ -112,6 +116,15 @@ impl fmt::Display for InquorateChanges {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_late_notification_of_a_sync_keeps_the_changes_of_its_result() {
+        let sync = b"<notify cib_op='cib_replace' cib_clientname='crmd'><cib_update_result><diff><version>\
+            <source epoch='7'/><target epoch='9'/></version></diff></cib_update_result></notify>";
+        let mut changes = InquorateChanges::parse("8-9:n2");
+        changes.on_change(ha_xml::Document::parse(sync).unwrap().root(), false);
+        assert_eq!(changes.to_string(), "8-9:n2");
+    }
 
     #[test]
     fn only_a_change_that_the_node_lacks_is_a_conflict() {

@@ -213,9 +213,7 @@ impl MemberJoin<'_> {
         self.nodes.note_join();
         if self.nodes.is_quorate() {
             self.state.inquorate_changes = InquorateChanges::default();
-        } else if let Some(text) =
-            result.attr(INQUORATE_CHANGES).filter(|_| self.state.inquorate_changes.is_empty())
-        {
+        } else if let Some(text) = result.attr(INQUORATE_CHANGES) {
             self.state.inquorate_changes = InquorateChanges::parse(text);
         }
         let (name, feature_set) = (self.nodes.local_name(), self.fsm.feature_set().to_string());

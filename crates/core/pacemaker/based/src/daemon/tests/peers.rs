@@ -147,6 +147,20 @@ fn patches_wait_for_the_whole_cib() {
     assert_eq!(kit.version(), "0.2.1", "the whole CIB may have been lost");
 }
 
+/// [CTRL-82]
+#[test]
+fn a_full_sync_keeps_the_origin_of_the_last_change() {
+    let (mut source, mut receiver) = (Kit::new(), Kit::new());
+    source.message("n3", &request("cib_modify", 0, "cib_section=\"crm_config\"", PROPERTY));
+    let cib = source.cib();
+    let document = ha_xml::Document::parse(cib.as_bytes()).unwrap();
+    let digest =
+        ha_xml::patchset::digest_for(document.root(), Some("3.16.1"), ha_xml::Escaping::default());
+    let head = format!("cib_update=\"true\" crm_feature_set=\"3.16.1\" digest=\"{digest}\"");
+    receiver.message("n2", &request("cib_replace", 0, &head, &cib));
+    assert!(receiver.cib().contains("update-origin=\"n3\""), "{}", receiver.cib());
+}
+
 #[test]
 fn a_dry_run_does_not_complete_a_pending_resync() {
     let mut kit = Kit::new();
