@@ -76,7 +76,7 @@ impl InquorateChanges {
         let origin = notification.attr("src").unwrap_or_default();
         match self.0.last_mut() {
             Some(run) if run.last_epoch == source && run.origin == origin => {
-                run.last_epoch = target
+                run.last_epoch = target;
             }
             _ => self.0.push(Run {
                 first_epoch: source.saturating_add(1),

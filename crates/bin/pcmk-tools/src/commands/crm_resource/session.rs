@@ -2,7 +2,7 @@
 
 use ha_xml::{Document, NodeRef};
 use pcmk_proto::cib::{Call, CallOptions, Reply};
-use pcmk_types::codes::ReturnCode;
+use pcmk_types::codes::{LegacyCode, ReturnCode};
 use sched_model::{Cluster, NodeIdx, ResourceKind, RscIdx, UnpackOptions};
 
 use super::args::Args;
@@ -94,7 +94,7 @@ impl Session {
 
     /// Replaces a lost connection to the CIB manager, and reads the cluster again.
     pub(super) fn reconnect(&mut self) -> Result<(), ReturnCode> {
-        self.cib = CibSource::open(TOOL).map_err(|code| code.modern())?.quiet_if_missing();
+        self.cib = CibSource::open(TOOL).map_err(LegacyCode::modern)?.quiet_if_missing();
         self.reload()
     }
 
