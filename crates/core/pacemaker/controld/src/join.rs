@@ -10,7 +10,7 @@ use sansio::mutant;
 use crate::dc::throttle::Throttle;
 use crate::executors::Executors;
 use crate::fsm::{Fsm, State};
-use crate::inquorate_changes::InquorateChanges;
+use crate::lineage::Lineage;
 use crate::links::attrd::AttrdLink;
 use crate::links::cib::{CibLink, CibReply, CibRequest, Purpose};
 use crate::message::{CrmMessage, Header, system};
@@ -31,8 +31,6 @@ pub(crate) const WAS_FENCED: &str = "was_fenced";
 pub(crate) const IS_COMPLETE: &str = "history_is_complete";
 /// In a join request: whether the node has had quorum ever since its last join.
 pub(crate) const KEPT_QUORUM: &str = "kept_quorum";
-/// In a join request: the node's [`InquorateChanges`]. In a result: those of the CIB that was synced.
-pub(crate) const INQUORATE_CHANGES: &str = "inquorate_changes";
 /// In a join request: the [`Revocations`] of a node that has joined before.
 pub(crate) const REVOKED_TICKETS: &str = "revoked_tickets";
 
@@ -47,7 +45,7 @@ pub(crate) struct JoinState {
     standby_ids: Option<(String, String)>,
     /// What the next join request reports.
     revocations: Revocations,
-    pub(crate) inquorate_changes: InquorateChanges,
+    pub(crate) lineage: Lineage,
 }
 
 impl JoinState {
@@ -180,9 +178,7 @@ impl MemberJoin<'_> {
             .with(crate::probe_queue::SUPPORTED, "true")
             .with(FEATURE_LIMIT, &self.fsm.max_feature_set().to_string())
             .with(KEPT_QUORUM, &self.nodes.has_kept_quorum().to_string());
-        if !self.state.inquorate_changes.is_empty() {
-            request = request.with(INQUORATE_CHANGES, &self.state.inquorate_changes.to_string());
-        }
+        request = self.state.lineage.add_to(request);
         if !self.state.revocations.is_empty() {
             request = request.with(REVOKED_TICKETS, &self.state.revocations.to_string());
         }
@@ -211,11 +207,7 @@ impl MemberJoin<'_> {
         }
         self.fsm.settle_feature_set();
         self.nodes.note_join();
-        if self.nodes.is_quorate() {
-            self.state.inquorate_changes = InquorateChanges::default();
-        } else if let Some(text) = result.attr(INQUORATE_CHANGES) {
-            self.state.inquorate_changes = InquorateChanges::parse(text);
-        }
+        self.state.lineage.on_join(Lineage::read(result), self.nodes.is_quorate());
         let (name, feature_set) = (self.nodes.local_name(), self.fsm.feature_set().to_string());
         self.attrd.set(self.rt, name, "#feature-set", Some(&feature_set));
         let is_complete = self.state.has_joined.to_string();

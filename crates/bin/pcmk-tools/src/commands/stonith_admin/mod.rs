@@ -58,7 +58,7 @@ enum CommandError {
     Deregister { device: String, code: ReturnCode },
     #[error("Can't register topology level {level} for {target}: {}", .code.text())]
     RegisterLevel { target: String, level: i32, code: ReturnCode },
-    #[error("Can't unregister topology level {level} for {target}: {}", .code.text())]
+    #[error("Can't unregister topology level {level} for {target}: {}{}", .code.text(), level_hint(*.level, *.code))]
     DeregisterLevel { target: String, level: i32, code: ReturnCode },
     #[error("stonith_admin: Couldn't fence {target}: {source}")]
     Fence { target: String, source: FenceError },
@@ -82,11 +82,27 @@ impl CommandError {
     }
 }
 
+/// The fencer refuses a valid index only for a level of the CIB.
+fn level_hint(level: i32, code: ReturnCode) -> &'static str {
+    let is_configured = (0..=9).contains(&level) && code == crate::errno::EINVAL;
+    if is_configured { ". If the CIB has this level, remove it there" } else { "" }
+}
+
 /// A confirmation for a mistyped name releases nothing. One for a removed node can end a hold, so
 /// it is not refused.
 fn warn_if_unknown(target: &str) {
-    let Ok(mut cib) = crate::cib_source::CibSource::open("stonith_admin") else { return };
-    if crate::nodes::find(&mut cib, target).is_err() {
+    const LOOKUP_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(1);
+    let (sender, receiver) = std::sync::mpsc::channel();
+    let name = target.to_owned();
+    // The CIB manager may hang, on a day when this command is needed.
+    std::thread::spawn(move || {
+        let cib = crate::cib_source::read_cib("stonith_admin").ok()?;
+        let cluster =
+            sched_model::Cluster::unpack_with_options(&cib, crate::planning::unpack_options())
+                .ok()?;
+        sender.send(cluster.node_named(&name).is_some()).ok()
+    });
+    if receiver.recv_timeout(LOOKUP_TIMEOUT) == Ok(false) {
         crate::print::print_error(&format!(
             "stonith_admin: Warning: the cluster has no node named '{target}'. Use the name that crm_mon shows\n"
         ));
@@ -165,8 +181,9 @@ fn execute_on_fencer(
             result.map_err(|code| CommandError::DeregisterLevel { target, level, code })?;
         }
         FencerCommand::Confirm { target } => {
+            let result = client.confirm(&target);
             warn_if_unknown(&target);
-            return Ok(status_only(client.confirm(&target)));
+            return Ok(status_only(result));
         }
         FencerCommand::Last { node } => history::print_last(args, client, &node, output),
         FencerCommand::History { node } => {

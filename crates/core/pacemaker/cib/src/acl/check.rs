@@ -266,19 +266,25 @@ fn too_costly(acl: &Acl) -> AccessDenied {
     }
 }
 
-/// Whether a node is a comment, or an element with no attribute but `id`. A user needs no write
+/// The elements that have no effect while they are empty. Others can have one even then: the ID of an
+/// `obj_ref` names a resource, and an empty `duration` ends a rule.
+#[rustfmt::skip]
+const CONTAINERS: [&str; 21] = [
+    "crm_config", "nodes", "resources", "constraints", "rsc_defaults", "op_defaults", "fencing-topology",
+    "tags", "alerts", "status", "cluster_property_set", "meta_attributes", "instance_attributes",
+    "utilization", "operations", "group", "node_state", "transient_attributes", "lrm", "lrm_resources",
+    "tickets",
+];
+
+/// Whether a node is a comment, or a container with no attribute but `id`. A user needs no write
 /// access to create such scaffolding around the elements that the user may write.
 fn is_scaffolding(node: NodeRef<'_>) -> bool {
     match node.kind() {
-        Kind::Element => node.attrs().all(|attr| attr.name == "id") && !has_own_effect(node),
+        Kind::Element => {
+            node.attrs().all(|attr| attr.name == "id")
+                && (node.elements().next().is_some() || CONTAINERS.contains(&node.name()))
+        }
         Kind::Comment => true,
         Kind::Text | Kind::CData => false,
     }
-}
-
-/// Whether an element changes the cluster's behaviour even without attributes and children. The ID of
-/// a reference names another element, and `select` limits the events of an alert.
-fn has_own_effect(element: NodeRef<'_>) -> bool {
-    let name = element.name();
-    matches!(name, "obj_ref" | "resource_ref" | "select") || name.starts_with("select_")
 }

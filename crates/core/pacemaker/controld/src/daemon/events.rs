@@ -237,7 +237,7 @@ impl Controller {
 
     fn on_cib_change(&mut self, notification: NodeRef<'_>) {
         let diff = CibDiff::read(notification, self.cib.has_refresh_notifications());
-        self.join.inquorate_changes.on_change(notification, self.nodes.is_quorate());
+        self.join.lineage.on_change(notification, self.nodes.is_quorate());
         if diff.changes_options {
             Options::query(&mut self.rt, &mut self.cib);
         }

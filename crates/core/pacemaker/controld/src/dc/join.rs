@@ -51,8 +51,8 @@ pub(crate) struct JoinRound {
     ticket_query: Option<(i32, String)>,
     /// The conflict for which a node was asked to raise its epoch since the last sync.
     conflict: Option<partitions::Conflict>,
-    /// The text form of the changes without quorum that the last sync has spread.
-    synced_changes: Option<String>,
+    /// That of the CIB which the last sync has spread.
+    synced: crate::lineage::Lineage,
     /// The end of `join-integration-timeout`.
     deadline: Mono,
     /// Nodes that got an offer although they were fenced.

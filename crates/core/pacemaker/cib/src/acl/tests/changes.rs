@@ -121,9 +121,13 @@ pub(super) fn creating_needs_permission_in_the_document_after() {
 #[test]
 fn a_reference_is_not_scaffolding() {
     let doc = cib_for_alice("read /cib");
-    for (container, name) in
-        [("tag", "obj_ref"), ("resource_set", "resource_ref"), ("alert", "select")]
-    {
+    for (container, name) in [
+        ("tag", "obj_ref"),
+        ("resource_set", "resource_ref"),
+        ("alert", "select"),
+        ("date_expression", "duration"),
+        ("rule", "rsc_expression"),
+    ] {
         refusal(&doc, |doc| {
             let parent = add(doc, named(doc, "configuration"), container, &[("id", "new")]);
             add(doc, parent, name, &[("id", "b")]);

@@ -21,7 +21,7 @@ fn requests_with(inquorate: &str, rounds: &[[Report; 2]]) -> Vec<String> {
         for (node, (epoch, updates, origin, has_kept_quorum)) in (2..).zip(reports) {
             let version =
                 format!("0\" epoch=\"{epoch}\" num_updates=\"{updates}\" update-origin=\"{origin}");
-            let more = if *has_kept_quorum { "" } else { inquorate };
+            let more = if *has_kept_quorum { "quorate_edit_epoch='75'" } else { inquorate };
             let flag = format!(" kept_quorum='{has_kept_quorum}' {more}><crm_xml>");
             kit.receive(node, &join_request(&round, &version).replace("><crm_xml>", &flag));
         }
@@ -76,25 +76,26 @@ fn a_higher_epoch_without_quorum_wins_with_a_warning() {
 fn more_changes_without_quorum_win_only_if_the_quorate_partition_has_made_none() {
     let rounds = [[(75, 1, "n2", true), MINORITY], [(81, 0, "n2", true), MINORITY]];
     assert_eq!(
-        requests_with("inquorate_changes='75-80:n3'", &rounds),
+        requests_with("inquorate_since_epoch='74'", &rounds),
         ["81 n2", "n2, which had quorum", "cib_sync n2"]
     );
     assert_eq!(
-        requests_with("inquorate_changes='76-80:n3'", &rounds[..1]),
+        requests_with("inquorate_since_epoch='75'", &rounds[..1]),
         ["warning", "cib_sync n3"]
     );
 }
 
 #[test]
-fn a_node_reports_its_changes_without_quorum() {
-    const EDIT: &str = "cib_op='cib_replace' cib_clientname='cibadmin' src='n1'";
-    const SYNC: &str = "cib_op='cib_replace' cib_clientname='crmd' src='n2'";
+fn a_node_reports_which_changes_had_quorum() {
+    const EDIT: &str = "cib_op='cib_replace' cib_clientname='cibadmin'";
+    const SYNC: &str = "cib_op='cib_replace' cib_clientname='crmd'";
+    const NEW_DC: &str = "cib_op='cib_modify' cib_clientname='crmd'";
     for (changes, expected) in [
-        (&[(false, EDIT, 7, 8), (false, EDIT, 8, 9)][..], Some("8-9:n1")),
-        (&[(false, EDIT, 7, 8), (false, SYNC, 8, 8), (true, EDIT, 8, 9)], Some("8-8:n1")),
-        (&[(false, EDIT, 7, 7), (true, EDIT, 7, 8)], None),
-        (&[(false, EDIT, 7, 8), (false, SYNC, 8, 20)], None),
-        (&[(false, SYNC, 7, 20), (false, EDIT, 20, 21)], Some("21-21:n1")),
+        (&[(false, EDIT, 7, 8), (false, EDIT, 8, 9)][..], [Some(7), None]),
+        (&[(false, NEW_DC, 7, 8), (true, EDIT, 8, 9)], [Some(7), Some(9)]),
+        (&[(false, EDIT, 7, 7), (true, NEW_DC, 7, 8), (true, SYNC, 8, 9)], [None, None]),
+        (&[(false, SYNC, 7, 20), (false, EDIT, 20, 21)], [Some(20), None]),
+        (&[(true, EDIT, 7, 8), (true, EDIT, 8, 1)], [None, None]),
     ] {
         let mut kit = Kit::member();
         for (is_quorate, head, from, to) in changes {
@@ -106,28 +107,31 @@ fn a_node_reports_its_changes_without_quorum() {
             );
             kit.event("cib_shm", &diff);
         }
-        assert_eq!(reported_changes(&mut kit).as_deref(), expected, "{changes:?}");
+        assert_eq!(reported_epochs(&mut kit), expected, "{changes:?}");
     }
 }
 
 #[test]
-fn a_node_takes_over_the_changes_of_a_sync_until_it_joins_with_quorum() {
+fn a_node_takes_over_the_lineage_of_a_sync() {
     let mut kit = Kit::member();
-    for (is_quorate, expected) in [(false, Some("8-9:n2")), (true, None)] {
+    for (is_quorate, expected) in [(false, [Some(7), Some(5)]), (true, [None, Some(5)])] {
         kit.core.nodes.set_quorate(is_quorate);
         kit.receive(2, &message("join_offer", FROM_DC, ""));
-        let head = format!("{FROM_DC} join_ack_nack='true' inquorate_changes='8-9:n2'");
+        let head = format!(
+            "{FROM_DC} join_ack_nack='true' inquorate_since_epoch='7' quorate_edit_epoch='5'"
+        );
         kit.receive(2, &message("join_ack_nack", &head, ""));
-        assert_eq!(reported_changes(&mut kit).as_deref(), expected);
+        assert_eq!(reported_epochs(&mut kit), expected);
     }
 }
 
 const FROM_DC: &str = "crm_sys_to='crmd' crm_sys_from='dc' join_id='8' crm_feature_set='3.19.6'";
 
 /// What the node reports in its answer to an offer.
-fn reported_changes(kit: &mut Kit) -> Option<String> {
+fn reported_epochs(kit: &mut Kit) -> [Option<u32>; 2] {
     kit.sent.clear();
     kit.receive(2, &message("join_offer", FROM_DC, ""));
     let (_, request) = kit.sent.iter().find(|(_, it)| it.contains("kept_quorum")).unwrap();
-    request.split_once("inquorate_changes=\"")?.1.split('"').next().map(str::to_owned)
+    ["inquorate_since_epoch", "quorate_edit_epoch"]
+        .map(|name| request.split_once(&format!("{name}=\""))?.1.split('"').next()?.parse().ok())
 }

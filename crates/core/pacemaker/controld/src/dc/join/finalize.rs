@@ -11,7 +11,7 @@ use sansio::mutant;
 use super::DcJoin;
 use crate::dc::transition::Abort;
 use crate::fsm::{Finalizing, Signal, State};
-use crate::join::{INQUORATE_CHANGES, IS_COMPLETE, WAS_FENCED, local_state};
+use crate::join::{IS_COMPLETE, WAS_FENCED, local_state};
 use crate::links::cib::{CibReply, CibRequest, Purpose};
 use crate::message::data;
 use crate::nodes::status::{Fields, write_nodes, write_quorum};
@@ -95,7 +95,7 @@ impl DcJoin<'_> {
             return self.on_sync_failed(from, reply);
         }
         (self.round.sync_retries, self.round.conflict) = (0, None);
-        self.round.synced_changes = self.round.partitions.inquorate_changes_of(from);
+        self.round.synced = self.round.partitions.lineage_of(from);
         self.restore_feature_set();
         if !self.nodes.is_local(from) {
             // [CTRL-3] That CIB may describe the DC of another partition.
@@ -231,8 +231,7 @@ impl DcJoin<'_> {
         }
         let was_fenced = is_accepted && self.executors.note_return(&name);
         let result = result.with_optional(WAS_FENCED, was_fenced.then_some("true"));
-        let changes = self.round.synced_changes.as_deref();
-        let result = result.with_optional(INQUORATE_CHANGES, changes);
+        let result = self.round.synced.add_to(result);
         self.nodes.send(self.rt, &name, &result.with("join_ack_nack", &is_accepted.to_string()));
         if is_accepted {
             self.set_phase(node, JoinPhase::Finalized);

@@ -12,8 +12,8 @@ use sansio::edge::Level;
 
 use super::{DcJoin, RestartRound};
 use crate::fsm::State;
-use crate::inquorate_changes::{InquorateChanges, LastChange, is_controller};
-use crate::join::{INQUORATE_CHANGES, KEPT_QUORUM, REVOKED_TICKETS};
+use crate::join::{KEPT_QUORUM, REVOKED_TICKETS};
+use crate::lineage::Lineage;
 use crate::links::cib::{CibReply, CibRequest, Purpose};
 use crate::message::data;
 use crate::nodes::{JoinPhase, Nodes};
@@ -28,11 +28,9 @@ struct Report {
     revoked: String,
     admin_epoch: u64,
     epoch: u64,
-    changes: InquorateChanges,
+    lineage: Lineage,
     /// The node that requested the last change of the configuration.
     origin: Option<String>,
-    /// Whether a controller has made that change.
-    is_automatic: bool,
 }
 
 impl Report {
@@ -46,15 +44,9 @@ impl Report {
         // A change reaches at least the partition of its origin, so the last changes of two
         // partitions differ in that.
         let is_tie = self.version() == best.version() && self.origin != best.origin;
-        let last = LastChange {
-            epoch: self.epoch,
-            origin: self.origin.as_deref(),
-            is_automatic: self.is_automatic,
-        };
         (is_tie && self.has_kept_quorum && !best.has_kept_quorum)
             || (self.admin_epoch == best.admin_epoch
-                && self.changes.is_empty()
-                && best.changes.conflict_with(best.epoch, last))
+                && best.lineage.lacks_edit_of(self.lineage, self.has_kept_quorum))
     }
 }
 
@@ -78,8 +70,7 @@ impl Partitions {
             revoked: request.attr(REVOKED_TICKETS).unwrap_or_default().to_owned(),
             admin_epoch: counter("admin_epoch"),
             epoch: counter("epoch"),
-            changes: InquorateChanges::parse(request.attr(INQUORATE_CHANGES).unwrap_or_default()),
-            is_automatic: is_controller(data(request).and_then(|it| it.attr("update-client"))),
+            lineage: Lineage::read(request),
             origin: data(request).and_then(|it| it.attr("update-origin")).map(str::to_owned),
         };
         self.0.insert(node.to_owned(), report);
@@ -103,8 +94,8 @@ impl Partitions {
             .filter(move |(name, _)| is_admitted(name))
     }
 
-    pub(super) fn inquorate_changes_of(&self, node: &str) -> Option<String> {
-        self.0.get(node).filter(|it| !it.changes.is_empty()).map(|it| it.changes.to_string())
+    pub(super) fn lineage_of(&self, node: &str) -> Lineage {
+        self.0.get(node).map(|it| it.lineage).unwrap_or_default()
     }
 
     /// The revocations that the nodes other than `except` have reported.
