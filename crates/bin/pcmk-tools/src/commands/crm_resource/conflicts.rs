@@ -1,11 +1,10 @@
 //! Refuses a change that would be dropped, or that would reach further than its options say.
 
-use sched_model::ResourceKind;
+use sched_model::{Cluster, ResourceKind, RscIdx};
 
 use super::args::{Args, AttributeKind};
 use super::command::{ClusterCommand, Command};
 use super::error::UsageError;
-use super::session::Session;
 use crate::arguments::ParsedArgs;
 use crate::cib_source::CibLocation;
 
@@ -48,11 +47,14 @@ pub(super) fn check_options(parsed: &ParsedArgs, args: &Args) -> Result<(), Usag
 
 /// Refuses `--node` for a meta-attribute of a clone or bundle, and a ban of a role that the resource
 /// cannot have.
-pub(super) fn check_scope(session: &Session, args: &Args) -> Result<(), UsageError> {
-    let (Some(rsc), Command::Cluster(command)) = (session.rsc, &args.command) else {
+pub(super) fn check_scope(
+    cluster: &Cluster,
+    rsc: Option<RscIdx>,
+    args: &Args,
+) -> Result<(), UsageError> {
+    let (Some(rsc), Command::Cluster(command)) = (rsc, &args.command) else {
         return Ok(());
     };
-    let cluster = &session.cluster;
     let top = &cluster[cluster.outermost(rsc)];
     let is_replicated = matches!(top.kind(), ResourceKind::Clone | ResourceKind::Bundle);
     match command {

@@ -60,9 +60,8 @@ impl Session {
                 .ok_or_else(|| CommandError::NodeNotFound { node: name.clone() })
         });
         let node = node.transpose()?;
-        let session = Self { cib, cluster, rsc, node, stored };
-        super::conflicts::check_scope(&session, args)?;
-        Ok(session)
+        super::conflicts::check_scope(&cluster, rsc, args)?;
+        Ok(Self { cib, cluster, rsc, node, stored })
     }
 
     /// The resource of a command that requires one.
