@@ -3,7 +3,7 @@
 
 use cli_help::{Getopt, Match, Opt};
 
-use crate::output::eprint;
+use crate::output::{Exit, eprint, fail};
 
 /// The letter reported for an option that has only a long name. A command can have one such option.
 pub(crate) const NO_LETTER: char = '\0';
@@ -56,6 +56,21 @@ impl Options {
     /// The operands. Call it after the last option.
     pub(crate) fn operands(self) -> Vec<Vec<u8>> {
         self.getopt.operands()
+    }
+}
+
+/// Fails if a command that changes something is followed by a different one, which would replace it.
+/// `commands` has each command with its letter, in the order of the command line.
+pub(crate) fn check_dropped<C: PartialEq>(
+    commands: &[(char, C)],
+    is_change: fn(&C) -> bool,
+) -> Result<(), Exit> {
+    let last = commands.last().map(|(_, command)| command);
+    match commands.iter().find(|(_, command)| is_change(command) && Some(command) != last) {
+        Some((letter, _)) => Err(fail(format!(
+            "-{letter} cannot be followed by another command. Run them separately\n"
+        ))),
+        None => Ok(()),
     }
 }
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 use cli_help::{Opt, section};
 use corosync_client::{Cfg, Cmap, CsError, MAX_LINKS, NodeStatusReply, ShutdownMode};
 
-use crate::getopt::{Found, NO_LETTER, Options};
+use crate::getopt::{Found, NO_LETTER, Options, check_dropped};
 use crate::numbers::parse_integer;
 use crate::output::{Exit, eprint, fail, flush, print};
 
@@ -40,7 +40,7 @@ const OPTIONS: &[Opt] = &[
 /// A shutdown request is tried this many times, a second apart, while the ring is synchronizing.
 const SHUTDOWN_TRIES: u32 = 30;
 
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, PartialEq, Eq)]
 enum Action {
     Help,
     Links,
@@ -67,23 +67,29 @@ pub fn main(arguments: Vec<Vec<u8>>) -> Exit {
 
 fn parse(arguments: Vec<Vec<u8>>) -> Result<Args, Exit> {
     let mut args = Args { action: Action::Help, brief: false, force: false };
+    let mut actions = Vec::new();
     let mut options = Options::new(&[OPTIONS], arguments);
     while let Some(found) = options.next() {
         let Found::Option(letter, value) = found else { return Err(Exit::Failure) };
+        let mut select = |action| actions.push((letter, action));
         match letter {
-            's' => args.action = Action::Links,
-            'n' => args.action = Action::Nodes,
-            'R' => args.action = Action::Reload,
-            'L' => args.action = Action::Reopen,
-            'H' => args.action = Action::Shutdown,
-            'k' => args.action = Action::Kill(parse_node(&value)?),
-            'a' => args.action = Action::Addresses(parse_node(&value)?),
+            's' => select(Action::Links),
+            'n' => select(Action::Nodes),
+            'R' => select(Action::Reload),
+            'L' => select(Action::Reopen),
+            'H' => select(Action::Shutdown),
+            'k' => select(Action::Kill(parse_node(&value)?)),
+            'a' => select(Action::Addresses(parse_node(&value)?)),
             'b' => args.brief = true,
             NO_LETTER => args.force = true,
             // Help is the default action, so `-h` needs no handling. `-i` and `-r` have no effect.
             _ => {}
         }
     }
+    check_dropped(&actions, |action| {
+        matches!(action, Action::Reload | Action::Reopen | Action::Kill(_) | Action::Shutdown)
+    })?;
+    args.action = actions.pop().map_or(Action::Help, |(_, action)| action);
     Ok(args)
 }
 
@@ -283,13 +289,19 @@ fn reload() -> Result<(), Exit> {
     }
     result.map_err(|e| {
         eprint(format!("Could not reload configuration. Error {e}\n"));
-        if let Ok(reason) = Cmap::open().and_then(|mut map| map.get_text(b"config.reload_error")) {
-            eprint(format!("{}\n", String::from_utf8_lossy(&reason)));
-        }
+        print_reload_report(b"config.reload_error");
         Exit::Service(e)
     })?;
+    print_reload_report(b"config.reload_warning");
     print("Done\n");
     Ok(())
+}
+
+/// Prints what Systole's daemon has left in a key, because its reply has only a status.
+fn print_reload_report(key: &[u8]) {
+    if let Ok(text) = Cmap::open().and_then(|mut map| map.get_text(key)) {
+        eprint(format!("{}\n", String::from_utf8_lossy(&text)));
+    }
 }
 
 fn reopen() -> Result<(), Exit> {

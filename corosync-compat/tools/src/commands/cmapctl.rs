@@ -180,7 +180,11 @@ fn run(args: &Args, cmap: &mut Cmap) -> Result<(), Exit> {
         Action::Delete => operands.iter().try_for_each(|key| {
             cmap.delete(key).map_err(|e| fail(key_error("Can't delete key ", key, e)))
         }),
-        Action::DeletePrefix => operands.iter().try_for_each(|prefix| delete_prefix(cmap, prefix)),
+        Action::DeletePrefix => {
+            let mut deletions = Deletions::default();
+            operands.iter().try_for_each(|prefix| deletions.delete_prefix(cmap, prefix))?;
+            deletions.result()
+        }
         Action::Track(track) => track::track(args.style, cmap, *track, operands),
         Action::Load(file) => load::load(cmap, file),
         Action::ClearStatistics(what) => {
@@ -244,11 +248,25 @@ fn show(style: Style, cmap: &mut Cmap, key: &[u8], len: u64, value_type: Option<
     }
 }
 
-/// A key that cannot be deleted is reported, and does not stop the deletion of the others.
-fn delete_prefix(cmap: &mut Cmap, prefix: &[u8]) -> Result<(), Exit> {
-    for_each_key(cmap, prefix, |cmap, key, _, _| {
+/// A series of deletions. A key that cannot be deleted is reported, and does not stop the others.
+#[derive(Default)]
+struct Deletions {
+    has_kept_key: bool,
+}
+
+impl Deletions {
+    fn delete(&mut self, cmap: &mut Cmap, key: &[u8]) {
         if let Err(e) = cmap.delete(key) {
             eprint(key_error("Can't delete key ", key, e));
+            self.has_kept_key |= e != CsError::NOT_EXIST;
         }
-    })
+    }
+
+    fn delete_prefix(&mut self, cmap: &mut Cmap, prefix: &[u8]) -> Result<(), Exit> {
+        for_each_key(cmap, prefix, |cmap, key, _, _| self.delete(cmap, key))
+    }
+
+    fn result(self) -> Result<(), Exit> {
+        if self.has_kept_key { Err(Exit::Failure) } else { Ok(()) }
+    }
 }

@@ -10,7 +10,7 @@ use corosync_client::{
     Cfg, Cmap, CsError, InfoFlags, Lookup, NodeInfo, Quorum, QuorumStatus, Votequorum,
 };
 
-use crate::getopt::{Found, Options};
+use crate::getopt::{Found, Options, check_dropped};
 use crate::numbers::parse_integer;
 use crate::output::{Exit, eprint, fail, flush, print};
 use render::{Header, Member, MemberList};
@@ -48,7 +48,7 @@ const VERSION: &str = "3.1.7";
 /// The only quorum provider that exists.
 const VOTEQUORUM: &[u8] = b"corosync_votequorum";
 
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, PartialEq, Eq)]
 enum Command {
     Status,
     Monitor,
@@ -98,28 +98,33 @@ fn parse(arguments: Vec<Vec<u8>>) -> Result<Args, Exit> {
         order: SortOrder::Ring,
     };
     let mut args = Args { command: Command::Status, node: None, style };
+    let mut commands = Vec::new();
     let mut options = Options::new(&[COMMANDS, OPTIONS], arguments);
     while let Some(found) = options.next() {
         let Found::Option(letter, value) = found else {
             print_help(options.program());
             return Err(Exit::Failure);
         };
+        let mut select = |command| commands.push((letter, command));
         match letter {
-            's' => args.command = Command::Status,
-            'm' => args.command = Command::Monitor,
-            'l' => args.command = Command::Members,
-            'f' => args.command = Command::UnregisterDevice,
+            's' => select(Command::Status),
+            'm' => select(Command::Monitor),
+            'l' => select(Command::Members),
+            'f' => select(Command::UnregisterDevice),
             'e' => {
                 let error_message =
                     "New expected votes value was not valid, try a positive number\n";
-                args.command =
-                    Command::SetExpected(parse_number(&value, 1, i32::MAX.into(), error_message)?);
+                select(Command::SetExpected(parse_number(
+                    &value,
+                    1,
+                    i32::MAX.into(),
+                    error_message,
+                )?));
             }
             'v' => {
                 let error_message =
                     "New votes value was not valid, try a positive number or zero\n";
-                args.command =
-                    Command::SetVotes(parse_number(&value, 0, i32::MAX.into(), error_message)?);
+                select(Command::SetVotes(parse_number(&value, 0, i32::MAX.into(), error_message)?));
             }
             'n' => {
                 let error_message = "The nodeid was not valid, try a positive number\n";
@@ -140,6 +145,13 @@ fn parse(arguments: Vec<Vec<u8>>) -> Result<Args, Exit> {
             }
         }
     }
+    check_dropped(&commands, |command| {
+        matches!(
+            command,
+            Command::SetVotes(_) | Command::SetExpected(_) | Command::UnregisterDevice
+        )
+    })?;
+    args.command = commands.pop().map_or(Command::Status, |(_, command)| command);
     Ok(args)
 }
 

@@ -194,6 +194,25 @@ fn a_file_is_loaded_like_upstream() {
     same_as(&node, User::Unauthorized, "corosync-cmapctl -p /etc/corosync/good", "");
 }
 
+/// Upstream exits with 0 after each of these.
+#[test]
+fn a_change_that_is_not_made_is_a_failure() {
+    let node = alone();
+    let file = "^runtime.config.totem.token\ntest.after u8 1\n";
+    std::fs::write(node.directory.join("etc/keys"), file).unwrap();
+    for (line, text) in [
+        ("corosync-cmapctl -D runtime.config.", "CS_ERR_ACCESS"),
+        ("corosync-cmapctl -p /etc/corosync/keys", "CS_ERR_ACCESS"),
+        ("corosync-cfgtool -R -s", "-R cannot be followed"),
+        ("corosync-cfgtool -k 2 -k 3", "-k cannot be followed"),
+        ("corosync-quorumtool -v 2 -s", "-v cannot be followed"),
+    ] {
+        let outcome = Outcome::of(&node.run(Vendor::Ours, User::Root, line, ""));
+        assert!(outcome.status == Some(1) && outcome.stderr.contains(text), "{line}: {outcome:?}");
+    }
+    assert_eq!(same(&node, "corosync-cmapctl -q -g test.after").stdout, "1\n");
+}
+
 /// Upstream exits with 0 in both cases.
 #[test]
 fn a_file_that_cannot_be_read_is_a_failure() {

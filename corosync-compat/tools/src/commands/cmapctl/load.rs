@@ -7,8 +7,8 @@ use std::path::Path;
 
 use corosync_client::Cmap;
 
-use super::{delete_prefix, key_error, set};
-use crate::output::{Exit, eprint, fail, system_text};
+use super::{Deletions, set};
+use crate::output::{Exit, fail, system_text};
 
 /// Like upstream, the tool treats a longer line as several lines.
 const MAX_LINE_LEN: u64 = 1023;
@@ -31,26 +31,29 @@ pub(super) fn load(cmap: &mut Cmap, name: &[u8]) -> Result<(), Exit> {
         .map_err(|e| fail(format!("Couldn't open file.: {}\n", system_text(&e))))?;
     let mut lines = BufReader::new(file);
     let mut line = Vec::new();
+    let mut deletions = Deletions::default();
     loop {
         line.clear();
         match lines.by_ref().take(MAX_LINE_LEN).read_until(b'\n', &mut line) {
-            Ok(0) => return Ok(()),
-            Ok(_) => apply(cmap, &parse(&line))?,
+            Ok(0) => return deletions.result(),
+            Ok(_) => apply(cmap, &parse(&line), &mut deletions)?,
             Err(e) => return Err(fail(format!("Could not read file: {}\n", system_text(&e)))),
         }
     }
 }
 
-fn apply(cmap: &mut Cmap, directive: &Directive<'_>) -> Result<(), Exit> {
+fn apply(
+    cmap: &mut Cmap,
+    directive: &Directive<'_>,
+    deletions: &mut Deletions,
+) -> Result<(), Exit> {
     match directive {
         Directive::Nothing => Ok(()),
         Directive::Delete(key) => {
-            if let Err(e) = cmap.delete(key) {
-                eprint(key_error("Can't delete key ", key, e));
-            }
+            deletions.delete(cmap, key);
             Ok(())
         }
-        Directive::DeletePrefix(prefix) => delete_prefix(cmap, prefix),
+        Directive::DeletePrefix(prefix) => deletions.delete_prefix(cmap, prefix),
         Directive::Set(Some(key), Some((type_name, value))) => {
             set::set(cmap, key, type_name, value)
         }

@@ -16,6 +16,8 @@ const IN_PROGRESS_KEYS: [&str; 2] =
 const STATUS_KEY: &str = "config.reload_status";
 /// Why the last vote on a reload has failed. The reply to the client has no room for it.
 const ERROR_KEY: &str = "config.reload_error";
+/// The changes that the last reload has not applied, one in each line.
+const WARNING_KEY: &str = "config.reload_warning";
 
 /// A reload that has been decided. The daemon calls [`Conclusion::begin`], applies the
 /// configuration that this returns, and calls [`Conclusion::finish`].
@@ -57,9 +59,14 @@ impl Conclusion {
         out: &mut Outbox,
     ) -> Option<PreparedReload> {
         IN_PROGRESS_KEYS.iter().for_each(|key| cmap.set(key, Value::U8(1)));
+        cmap.delete(WARNING_KEY);
         match PreparedReload::new(self.files.take()?, Running { config, cmap }, out) {
             Ok(mut prepared) => {
                 prepared.accept(config, out);
+                let ignored = Vec::from_iter(prepared.ignored_changes()).join("\n");
+                if !ignored.is_empty() {
+                    cmap.set(WARNING_KEY, Value::text(&ignored));
+                }
                 Some(prepared)
             }
             Err(failure) => {

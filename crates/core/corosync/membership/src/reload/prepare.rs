@@ -76,12 +76,17 @@ impl PreparedReload {
     /// ignored changes and the warnings that are new.
     pub(super) fn accept(&mut self, running: &Config, out: &mut Outbox) {
         keep_sockets(running, &mut self.config);
-        for line in self.plan.ignored.iter().chain(&self.transport_notice) {
+        for line in self.ignored_changes() {
             out.log("CFG", Level::Notice, line);
         }
         for warning in self.config.warnings.iter().filter(|it| !running.warnings.contains(it)) {
             out.log("CFG", Level::Warning, warning);
         }
+    }
+
+    /// A message for each setting that keeps its running value.
+    pub(super) fn ignored_changes(&self) -> impl Iterator<Item = &str> {
+        self.plan.ignored.iter().chain(&self.transport_notice).map(String::as_str)
     }
 
     /// The members that are removed from the first link, and those that are added to it.

@@ -45,6 +45,16 @@ impl TestNode {
 }
 
 #[test]
+fn a_change_that_needs_a_restart_is_published_until_it_is_reverted() {
+    let mut node = TestNode::of(setup(&with_nodes("cluster_name: a", &[1, 2])));
+    node.reload(&with_nodes("cluster_name: b", &[1, 2]));
+    let text = "Modified entry 'totem.cluster_name' in corosync.conf cannot be changed at run-time";
+    assert_eq!(node.value("config.reload_warning"), Some(&Value::text(text)));
+    node.reload(&with_nodes("cluster_name: a", &[1, 2]));
+    assert_eq!(node.value("config.reload_warning"), None);
+}
+
+#[test]
 fn adding_and_removing_nodes_leaves_no_gap_in_the_nodelist() {
     let mut node = TestNode::of(setup(&with_nodes("", &[1, 2, 3])));
     assert_eq!(node.value("config.reload_status"), None, "no reload has happened");
