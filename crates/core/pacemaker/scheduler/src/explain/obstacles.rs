@@ -243,7 +243,9 @@ impl Plan {
                     && first.rsc.is_some_and(|other| self[other].is(RscFlags::BLOCKED));
                 let is_implied = related.relation.intersects(OrderingFlags::FIRST_IMPLIES_THEN)
                     && !first.is(ActionFlags::OPTIONAL);
-                let blocks = OrderingFlags::UNRUNNABLE_FIRST_BLOCKS | OrderingFlags::MIN_RUNNABLE;
+                let blocks = OrderingFlags::UNRUNNABLE_FIRST_BLOCKS
+                    | OrderingFlags::MIN_RUNNABLE
+                    | OrderingFlags::ASYMMETRIC;
                 // An order blocks an instance's promotion through that of its clone or bundle.
                 let is_inherited = first.task == Task::Promote
                     && first.rsc.is_some_and(|other| self.is_inside(rsc, other));

@@ -300,3 +300,20 @@ fn no_action_is_sent_through_a_lost_host() {
     };
     assert_eq!([routers(""), routers(PLANNED)], [["two"], ["one"]]);
 }
+
+#[test]
+fn a_promotion_that_an_asymmetric_order_prevents_is_explained() {
+    let meta = [("promotable", "true"), ("clone-max", "1")];
+    let order = "<rsc_order id='o' first='base' then='dbs' then-action='promote' \
+        first-action='start' symmetrical='false'/>";
+    let small = without_probes(1)
+        .primitive("base", &[("target-role", "Stopped")], "")
+        .resource(&collective("clone", "dbs", &meta, &primitive("db", &[], "")))
+        .constraint(order)
+        .attribute(0, "master-db", "5")
+        .ran(0, "db", "start", 0)
+        .status(PLANNED);
+    let text = crate::summaries::text(&small, "db:0").join("\n");
+    assert!(text.contains("cannot be promoted: it is ordered after the start of base"), "{text}");
+    assert!(text.contains("--why --explain -r base"), "{text}");
+}
