@@ -28,17 +28,13 @@ impl Lineage {
         message.with_optional(BASE, base.as_deref()).with_optional(LAST_EDIT, last_edit.as_deref())
     }
 
-    /// Takes a notification of the CIB manager.
-    pub(crate) fn on_change(&mut self, notification: NodeRef<'_>, is_quorate: bool) {
-        let epoch = |end| {
-            let patch = notification.child("cib_update_result")?.elements().next()?;
-            number::<u64>(patch.child("version")?.child(end)?, "epoch")
-        };
-        let has_failed = number::<i64>(notification, "cib_rc").is_some_and(|rc| rc < 0);
-        let Some((source, target)) = epoch("source").zip(epoch("target")) else { return };
-        if has_failed || source == target {
-            return;
-        }
+    /// Takes a notification of the CIB manager that has changed the epoch from `source` to `target`.
+    pub(crate) fn on_change(
+        &mut self,
+        notification: NodeRef<'_>,
+        (source, target): (u64, u64),
+        is_quorate: bool,
+    ) {
         if target < source {
             // `admin_epoch` was raised, and earlier epochs are not comparable.
             *self = Self::default();

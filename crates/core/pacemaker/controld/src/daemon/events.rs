@@ -237,7 +237,9 @@ impl Controller {
 
     fn on_cib_change(&mut self, notification: NodeRef<'_>) {
         let diff = CibDiff::read(notification, self.cib.has_refresh_notifications());
-        self.join.lineage.on_change(notification, self.nodes.is_quorate());
+        if let Some(epochs) = diff.epochs {
+            self.join.lineage.on_change(notification, epochs, self.nodes.is_quorate());
+        }
         if diff.changes_options {
             Options::query(&mut self.rt, &mut self.cib);
         }

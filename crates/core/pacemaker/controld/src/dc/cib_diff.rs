@@ -39,6 +39,8 @@ pub(crate) struct CibDiff<'a> {
     pub(crate) feature_set: Option<FeatureSet>,
     /// Whether that update has changed the feature set.
     pub(crate) sets_feature_set: bool,
+    /// The `epoch` before and after the change, if they differ.
+    pub(crate) epochs: Option<(u64, u64)>,
     /// `None` if the notification has no patch.
     pub(crate) changes: Option<Vec<Change<'a>>>,
 }
@@ -71,7 +73,11 @@ impl<'a> CibDiff<'a> {
             .filter(|_| notification.attr("cib_op") == Some("cib_modify"))
             .and_then(|change| change.element?.attr("crm_feature_set"))
             .map(FeatureSet::parse);
+        let epoch = |end| number::<u64>(patch.child("version")?.child(end)?, "epoch");
         Self {
+            epochs: epoch("source")
+                .zip(epoch("target"))
+                .filter(|(source, target)| source != target),
             changes_options: changes.iter().any(Change::changes_options),
             replaces_nodes: touches_nodes && is_untrusted,
             feature_set,

@@ -51,7 +51,7 @@ pub(crate) struct JoinRound {
     ticket_query: Option<(i32, String)>,
     /// The conflict for which a node was asked to raise its epoch since the last sync.
     conflict: Option<partitions::Conflict>,
-    /// That of the CIB which the last sync has spread.
+    /// The lineage of the CIB that the DC has last sent to all nodes.
     synced: crate::lineage::Lineage,
     /// The end of `join-integration-timeout`.
     deadline: Mono,
