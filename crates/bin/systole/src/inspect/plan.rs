@@ -35,6 +35,8 @@ pub(crate) fn run(args: &Args) -> Result<ExitCode, InspectError> {
         Proposal::new(&cib, &file).map_err(|error| InspectError::file(path, error))
     });
     let proposal = proposal.transpose()?;
+    // The CIB manager validates the file against the stored schema, so the upgrade comes second.
+    let cib = cib::as_scheduled(cib);
     if proposal.as_ref().is_some_and(|it| it.changes_fence_devices(&cib)) {
         // The fencers have answered for the devices that they have now.
         for facts in evidence.nodes.values_mut() {
