@@ -106,11 +106,14 @@ pub(crate) fn ruled_out_set(
     selector: AttributeSelector<'_>,
 ) -> Option<String> {
     let found = query_xpath(cib, &format!("{}/..", xpath(selector).ok()?)).ok()?;
+    found.root().xml_id().filter(|_| is_ruled_out_now(found.root())).map(str::to_owned)
+}
+
+/// Whether a date rule keeps an attribute set from applying at the current time.
+pub(crate) fn is_ruled_out_now(set: NodeRef<'_>) -> bool {
     let clock = crate::times::local_now();
     let (now, utc_offset_s) = (clock.epoch_s, clock.utc_offset_s);
-    let context = RuleContext { now, utc_offset_s, ..RuleContext::default() };
-    let set = Some(found.root()).filter(|set| is_ruled_out(*set, &context))?;
-    set.xml_id().map(str::to_owned)
+    is_ruled_out(set, &RuleContext { now, utc_offset_s, ..RuleContext::default() })
 }
 
 /// Sets the selected pair, and creates it if it does not exist.

@@ -101,9 +101,9 @@ enum Command<'a> {
 }
 
 impl<'a> Command<'a> {
-    /// If several commands are given, the last one is used.
+    /// If several commands are given, the last one is used. It must not replace a removal.
     fn parse(parsed: &'a ParsedArgs) -> Result<Self, NodeError> {
-        let last = parsed.options.iter().rev().find_map(|(name, value)| {
+        let mut commands = parsed.options.iter().filter_map(|(name, value)| {
             Some(match *name {
                 "cluster-id" => Self::ClusterId,
                 "list" => Self::List,
@@ -115,6 +115,10 @@ impl<'a> Command<'a> {
                 _ => return None,
             })
         });
+        let last = commands.next_back();
+        if commands.any(|command| matches!(command, Self::Remove(_)) && Some(command) != last) {
+            return Err(NodeError::DroppedRemoval);
+        }
         match last {
             None => Err(NodeError::NoCommand),
             Some(Self::Remove(_)) if !parsed.has("force") => Err(NodeError::ForceRequired),
@@ -132,6 +136,8 @@ enum NodeError {
          cluster, the --force flag is required in order to proceed."
     )]
     ForceRequired,
+    #[error("crm_node: --remove cannot be followed by another command. Run them separately")]
+    DroppedRemoval,
     #[error(transparent)]
     Controller(#[from] RequestError),
     #[error("Node is not known to cluster")]
@@ -155,7 +161,7 @@ enum NodeError {
 impl NodeError {
     fn exit_code(&self) -> ExitCode {
         match self {
-            Self::NoCommand | Self::ForceRequired => ExitCode::USAGE,
+            Self::NoCommand | Self::ForceRequired | Self::DroppedRemoval => ExitCode::USAGE,
             Self::Controller(error) => error.code().exit(),
             Self::UnknownNode => ExitCode::NOHOST,
             Self::StillMember(_) | Self::MayBeActive(_) => ExitCode::UNSAFE,
@@ -306,6 +312,12 @@ fn remove(node: &str) -> Result<(), NodeError> {
         true => vec![node.to_owned()],
         false => spellings(&mut cib, node).map_err(|code| failed("CIB", code))?,
     };
+    if spellings.is_empty() {
+        // The daemons' caches may still have the node, so the removal continues.
+        crate::print::print_error(&format!(
+            "crm_node: Warning: the CIB has no node named '{node}'\n"
+        ));
+    }
     let node = spellings.first().map_or(node, String::as_str);
     let attribute = if is_id { "id" } else { "uname" };
     // The daemons must not forget a node that the user's ACLs protect.

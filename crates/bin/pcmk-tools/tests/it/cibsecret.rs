@@ -11,6 +11,7 @@ use compare::based::ScratchDir;
 const FAKE: &str = r#"#!/bin/bash
 name=${0##*/}
 case $* in *--query-xml) printf 'db\nResource XML:\n<%s id="db">\n' "$(cat /tmp/kind 2>/dev/null)"; exit ;; esac
+[ $name = cibadmin ] && { cat /tmp/resources 2>/dev/null || echo '<resources/>'; exit; }
 on() { echo "$2" | sed "s|/pacemaker/lrm|/pacemaker/$1|g"; }
 [ -e /tmp/remote ] && case $name in
 ssh) [ ! -e "/tmp/fails-ssh-$3" ] && sh -c "$(on "$3" "${*:5}")"; exit ;;
@@ -156,7 +157,7 @@ fn script(lines: &[&str]) -> String {
 fn run_transcript(program: &str, lines: &[&str]) -> String {
     let folder = ScratchDir::new().expect("a folder");
     let bin = folder.path();
-    for name in ["crm_node", "crmadmin", "ping", "ssh", "scp", "crm_resource"] {
+    for name in ["crm_node", "crmadmin", "ping", "ssh", "scp", "crm_resource", "cibadmin"] {
         std::fs::write(bin.join(name), FAKE).expect("written");
         let mode = std::fs::Permissions::from_mode(0o755);
         std::fs::set_permissions(bin.join(name), mode).expect("its mode");
@@ -408,4 +409,18 @@ fn a_group_gets_no_secret() {
     let last = after_set(&["sh -c 'echo group >/tmp/kind'", "cibsecret set db passwd new"]);
     assert!(last.contains("db is a group") && last.contains("ends with 64\n"), "{last}");
     assert!(last.contains(STORED), "{last}");
+}
+
+#[test]
+fn a_parameter_that_may_be_shared_gets_no_placeholder() {
+    let shared = "<resources><primitive id=\"web\"><instance_attributes id=\"s\"/></primitive>\
+                  <primitive id=\"ftp\"><instance_attributes id-ref=\"s\"/></primitive></resources>";
+    for (resources, status, text) in
+        [(shared, 78, "cibsecret -C set ftp key"), ("", 69, "cannot read the resources")]
+    {
+        let write = format!("(rm /tmp/value; printf '{resources}' >/tmp/resources)");
+        let last = after_set(&[&write, "cibsecret set web key new"]);
+        assert!(last.contains(&format!("ends with {status}\n")) && last.contains(text), "{last}");
+        assert!(!last.contains("secrets/web") && !last.contains("\nCIB "), "{last}");
+    }
 }

@@ -1,6 +1,6 @@
 //! Compares `crm_shadow` with Debian's, on CIB files.
 
-use crate::beside::{SandboxPair, words};
+use crate::beside::{Sandbox, SandboxPair, Side, words};
 use crate::cibadmin::CIB;
 
 /// The active shadow CIB and the command line. They run in order, on the files that earlier ones
@@ -172,4 +172,34 @@ fn messages_and_statuses_of_2_1_9() {
         assert!(format!("{}{}", did.out, did.err).contains(part), "{line}: {did:?}");
     }
     assert_eq!(both.0[0].run("crm_shadow", &words("-C same -f"), "").out, "");
+}
+
+#[test]
+fn a_reset_on_a_full_disk_fails_and_keeps_the_shadow() {
+    let place = Sandbox::new(Side::Ours);
+    place.put("small.xml", CIB);
+    let description = format!("<primitive description=\"{}\" ", "x".repeat(100_000));
+    place.put("large.xml", &CIB.replacen("<primitive ", &description, 1));
+    let script =
+        "mkdir disk && mount -t tmpfs -o size=64k room disk && cp small.xml disk/shadow.x || exit
+        (exec -a crm_shadow $0 --batch --force --reset x); echo status $?
+        cmp small.xml disk/shadow.x && echo unchanged";
+    let mut command = std::process::Command::new("unshare");
+    command.args(["--mount", "bash", "-c", script, crate::OURS]).current_dir(place.path());
+    let output =
+        command.env("CIB_file", "large.xml").env("CIB_shadow_dir", "disk").output().unwrap();
+    let [stdout, stderr] = [&output.stdout, &output.stderr].map(|it| String::from_utf8_lossy(it));
+    assert!(stderr.contains("No space left"), "{stderr}");
+    assert!(stdout.ends_with("unchanged\n") && !stdout.contains("status 0"), "{stdout}");
+}
+
+#[test]
+fn a_cleanup_warns_that_it_ignores_the_shadow() {
+    let mut place = Sandbox::new(Side::Ours);
+    place.put("shadow.x", CIB);
+    place.set("CIB_shadow_dir", ".");
+    place.set("CIB_shadow", "x");
+    place.unset("CIB_file");
+    let did = place.run("crm_resource", &words("--cleanup"), "");
+    assert!(did.err.contains("acts on the live cluster, not on the shadow"), "{did:?}");
 }

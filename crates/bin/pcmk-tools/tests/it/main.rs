@@ -20,6 +20,7 @@ mod crm_ticket;
 mod crm_verify;
 mod decides;
 mod edited_input;
+mod effects;
 mod fixtures;
 mod help;
 mod iso8601;

@@ -33,7 +33,7 @@ pub(super) enum SecretError {
     UnstashWithoutCib,
     #[error("'{0}' is not a valid resource or parameter name")]
     InvalidName(String),
-    /// `crm_resource` could not be started.
+    /// `crm_resource` or `cibadmin` could not be started.
     #[error(transparent)]
     Spawn(std::io::Error),
     /// `crm_resource` did not find the resource, and printed `output`.
@@ -74,6 +74,8 @@ pub(super) enum SecretError {
         .id.parameter
     )]
     Shared { id: ParameterId, other: String },
+    #[error("cannot read the resources from the CIB, so the secret is unchanged: {0}")]
+    UnreadableCib(String),
     #[error("this node has no secrets; run \"cibsecret sync\" on a node that has them")]
     NothingToSync,
     #[error("{0} is a {1}, and only a primitive can have a secret; name each primitive instead")]
@@ -89,7 +91,10 @@ impl SecretError {
     pub(super) fn exit_code(&self, is_script: bool) -> ExitCode {
         match self {
             Self::NoRemoteShell => ExitCode::NOT_INSTALLED,
-            Self::NoController | Self::NoLocalNodeName | Self::NoNodeList => ExitCode::UNAVAILABLE,
+            Self::NoController
+            | Self::NoLocalNodeName
+            | Self::NoNodeList
+            | Self::UnreadableCib(_) => ExitCode::UNAVAILABLE,
             Self::StashWithoutCib
             | Self::UnstashWithoutCib
             | Self::InvalidName(_)

@@ -6,6 +6,7 @@ use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
+use ha_xml::Document;
 use ha_xml::digest::md5_hex;
 use pcmk_types::secret::CIB_SECRET;
 
@@ -13,7 +14,6 @@ use super::console::Console;
 use super::error::{ParameterId, SecretError};
 use super::peers::RemoteShell;
 use super::sharing::sharers;
-use crate::cib_source::{CibSource, query_xpath};
 use crate::print::print_error;
 
 /// A secret is stored in `RESOURCE/PARAMETER` below this directory.
@@ -192,11 +192,11 @@ impl Secret<'_> {
 
     /// A resource that shares the parameter would get the placeholder without a secret.
     fn check_sharers(&self) -> Result<(), SecretError> {
-        // If the CIB is unavailable, its update fails too.
-        let Ok(mut cib) = CibSource::open(super::TOOL) else { return Ok(()) };
-        let Ok(resources) = query_xpath(&mut cib, "/cib/configuration/resources") else {
-            return Ok(());
-        };
+        let query = Command::new("cibadmin").args(["--query", "--scope", "resources"]).output();
+        let query = query.map_err(SecretError::Spawn)?;
+        let resources = Document::parse(&query.stdout).map_err(|_| {
+            SecretError::UnreadableCib(String::from_utf8_lossy(&query.stderr).trim().to_owned())
+        })?;
         let lacks_secret = |id: &&str| !Path::new(DIRECTORY).join(id).join(self.parameter).exists();
         match sharers(resources.root(), self.resource, self.parameter)
             .into_iter()

@@ -45,8 +45,8 @@ impl AttributeKind {
 #[derive(Debug, Default)]
 pub(super) struct Args {
     pub(super) command: Command,
-    /// Each option that selects a command, with its value. Only the last one takes effect.
-    pub(super) selectors: Vec<(&'static str, String)>,
+    /// Each option that selects a command, with that command. Only the last one takes effect.
+    pub(super) selectors: Vec<(&'static str, Command)>,
     /// Whether `--resource` was given. Its value is in `command`.
     pub(super) has_resource: bool,
     pub(super) node: Option<String>,
@@ -91,21 +91,17 @@ impl Args {
         // `--resource` may follow the command that it belongs to.
         let resource = parsed.value("resource");
         let mut args = Self { has_resource: resource.is_some(), ..Self::default() };
-        let mut command = None;
         for (name, value) in &parsed.options {
             match args.parse_command(name, value, resource)? {
-                Some(selected) => {
-                    command = Some(selected);
-                    args.selectors.push((name, value.clone()));
-                }
+                Some(command) => args.selectors.push((name, command)),
                 None => args.parse_modifier(name, value)?,
             }
         }
         if args.timeout_ms < 0 && feature_set().has_tools_of_3_0_0() {
             return Err(UsageError::InvalidTimeout { option: parsed.spelling("timeout").into() });
         }
-        args.command = match command {
-            Some(command) => command,
+        args.command = match args.selectors.last() {
+            Some((_, command)) => command.clone(),
             None if args.explain => {
                 ClusterCommand::Why { resource: resource.map(Into::into) }.into()
             }

@@ -159,6 +159,22 @@ impl Command {
         }
     }
 
+    /// Whether the command changes the cluster or a service.
+    pub(super) fn is_change(&self) -> bool {
+        match self {
+            Self::Execute { action, .. } => {
+                !matches!(action, AgentAction::Validate | AgentAction::Check)
+            }
+            Self::Cluster(command) => command.is_change(),
+            Self::ListOptions(_)
+            | Self::ListStandards
+            | Self::ListProviders { .. }
+            | Self::ListAgents { .. }
+            | Self::ShowMetadata { .. }
+            | Self::Wait => false,
+        }
+    }
+
     pub(super) fn requires_node(&self) -> bool {
         matches!(self, Self::Cluster(ClusterCommand::Fail { .. } | ClusterCommand::Digests { .. }))
     }
@@ -203,6 +219,33 @@ impl ClusterCommand {
             | Self::ListCts
             | Self::ListOperations { .. }
             | Self::Fail { .. } => None,
+        }
+    }
+
+    fn is_change(&self) -> bool {
+        match self {
+            Self::List
+            | Self::ListRaw
+            | Self::ListCts
+            | Self::ListOperations { .. }
+            | Self::QueryXml { .. }
+            | Self::GetParameter { .. }
+            | Self::GetProperty { .. }
+            | Self::Locate { .. }
+            | Self::Constraints { .. }
+            | Self::Why { .. }
+            | Self::Digests { .. } => false,
+            Self::SetParameter { .. }
+            | Self::DeleteParameter { .. }
+            | Self::SetProperty { .. }
+            | Self::Delete { .. }
+            | Self::Move { .. }
+            | Self::Ban { .. }
+            | Self::Clear { .. }
+            | Self::Cleanup { .. }
+            | Self::Refresh { .. }
+            | Self::Fail { .. }
+            | Self::Restart { .. } => true,
         }
     }
 

@@ -5,25 +5,25 @@ use sched_model::{Cluster, ResourceKind, RscIdx};
 use super::args::{Args, AttributeKind};
 use super::command::{ClusterCommand, Command};
 use super::error::UsageError;
+use super::location::promoted_nodes;
 use crate::arguments::ParsedArgs;
 use crate::cib_source::CibLocation;
-
-/// The options that select a command which changes the cluster.
-#[rustfmt::skip]
-const CHANGES: [&str; 15] = [
-    "set-parameter", "delete-parameter", "set-property", "delete", "move", "ban", "clear", "cleanup",
-    "refresh", "fail", "restart", "force-start", "force-stop", "force-promote", "force-demote",
-];
 
 /// Refuses a change that another command or a repeated option would replace, or that ignores
 /// `--xml-file`.
 pub(super) fn check_options(parsed: &ParsedArgs, args: &Args) -> Result<(), UsageError> {
-    let Some((last, earlier)) = args.selectors.split_last() else { return Ok(()) };
-    let is_covered = |it: &&(&str, String)| *it == last || (it.0, last.0) == ("cleanup", "refresh");
-    if let Some((name, _)) = earlier.iter().find(|it| CHANGES.contains(&it.0) && !is_covered(it)) {
-        return Err(UsageError::DroppedCommand((*name).to_owned()));
+    let is_dropped = |command: &Command| match (command, &args.command) {
+        // A refresh includes a cleanup.
+        (
+            Command::Cluster(ClusterCommand::Cleanup { .. }),
+            Command::Cluster(ClusterCommand::Refresh { .. }),
+        ) => false,
+        _ => command.is_change() && *command != args.command,
+    };
+    if let Some((option, _)) = args.selectors.iter().find(|(_, command)| is_dropped(command)) {
+        return Err(UsageError::DroppedCommand(option));
     }
-    if !CHANGES.contains(&last.0) {
+    if !args.command.is_change() {
         return Ok(());
     }
     for option in ["resource", "node"] {
@@ -35,7 +35,7 @@ pub(super) fn check_options(parsed: &ParsedArgs, args: &Args) -> Result<(), Usag
             return Err(UsageError::RepeatedOption(option));
         }
     }
-    let edits_cib = !last.0.starts_with("force-");
+    let edits_cib = matches!(args.command, Command::Cluster(_));
     match edits_cib
         && parsed.has("xml-file")
         && CibLocation::from_environment() == CibLocation::Live
@@ -45,8 +45,8 @@ pub(super) fn check_options(parsed: &ParsedArgs, args: &Args) -> Result<(), Usag
     }
 }
 
-/// Refuses `--node` for a meta-attribute of a clone or bundle, and a ban of a role that the resource
-/// cannot have.
+/// Refuses `--node` for a meta-attribute of a clone or bundle, and without `--force` a ban of a role
+/// that the resource cannot have.
 pub(super) fn check_scope(
     cluster: &Cluster,
     rsc: Option<RscIdx>,
@@ -55,6 +55,7 @@ pub(super) fn check_scope(
     let (Some(rsc), Command::Cluster(command)) = (rsc, &args.command) else {
         return Ok(());
     };
+    let is_promotable = promoted_nodes(cluster, cluster.outermost(rsc)).is_some();
     let top = &cluster[cluster.outermost(rsc)];
     let is_replicated = matches!(top.kind(), ResourceKind::Clone | ResourceKind::Bundle);
     match command {
@@ -65,7 +66,7 @@ pub(super) fn check_scope(
         {
             Err(UsageError::MetaWithNode(top.id.to_string()))
         }
-        ClusterCommand::Ban { resource } if args.promoted && !is_replicated => {
+        ClusterCommand::Ban { resource } if args.promoted && !is_promotable && !args.force => {
             Err(UsageError::NotPromotable(resource.clone()))
         }
         _ => Ok(()),

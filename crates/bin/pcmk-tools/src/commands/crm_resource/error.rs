@@ -29,7 +29,7 @@ pub(super) enum UsageError {
     #[error("Invalid check level setting: {value}")]
     InvalidCheckLevel { value: String },
     #[error("--{0} cannot be followed by another command. Run them separately")]
-    DroppedCommand(String),
+    DroppedCommand(&'static str),
     #[error("--{0} is given more than once. Run the command for each value")]
     RepeatedOption(&'static str),
     #[error(
@@ -40,7 +40,9 @@ pub(super) enum UsageError {
         "A meta-attribute applies to {0} on all nodes, so it takes no --node. To stop one instance, use --ban"
     )]
     MetaWithNode(String),
-    #[error("{0} is not promotable, so a ban with --promoted would have no effect")]
+    #[error(
+        "{0} is not promotable, so a ban with --promoted would have no effect. To create it anyway, add --force"
+    )]
     NotPromotable(String),
     #[error("--expired requires --clear or -U")]
     ExpiredWithoutClear,

@@ -10,6 +10,7 @@ use sched_model::{Cluster, NodeIdx, Role, RscFlags, RscIdx};
 use schema::Version;
 
 use super::args::Args;
+use super::effects;
 use super::error::{CommandError, EINVAL, UsageError};
 use super::session::{Session, ignore_missing, query_cib};
 use crate::cib_source::CibSource;
@@ -114,7 +115,7 @@ fn ban_current(
 
 /// The node of each promoted instance, or the host of each promoted replica. Returns `None` if the
 /// resource is not promotable.
-fn promoted_nodes(cluster: &Cluster, rsc: RscIdx) -> Option<Vec<Option<NodeIdx>>> {
+pub(super) fn promoted_nodes(cluster: &Cluster, rsc: RscIdx) -> Option<Vec<Option<NodeIdx>>> {
     let clone = cluster.bundled_resource(rsc).unwrap_or(rsc);
     let instances = cluster[clone].children.iter().copied();
     let promoted = instances.filter(|instance| cluster.state(*instance, true) == Role::Promoted);
@@ -178,7 +179,7 @@ pub(super) fn lift_ban(
     }
 }
 
-fn ban_id(rsc: &str, node: &str) -> String {
+pub(super) fn ban_id(rsc: &str, node: &str) -> String {
     format!("cli-ban-{rsc}-on-{node}")
 }
 
@@ -233,6 +234,7 @@ fn move_to(
             None => {}
         }
     }
+    effects::warn_if_not_moved(session, (&name, &host), promoted, output);
     Ok(())
 }
 
@@ -405,12 +407,11 @@ pub(super) fn clear(
     output: &mut Output,
 ) -> Result<(), CommandError> {
     let before = location_ids(&session.cluster);
-    let name = resource.unwrap_or_default();
     let node = session.node.map(|node| session.cluster[node].name.to_string());
-    let names = std::iter::once(name.to_owned()).chain(clone_alias(session));
+    let names = Vec::from_iter(resource.map(str::to_owned).into_iter().chain(clone_alias(session)));
     let cleared = match args.expired {
-        true => clear_expired(session, resource, args),
-        false => Vec::from_iter(names).iter().try_for_each(|name| match &node {
+        true => clear_expired(session, &names, args),
+        false => names.iter().try_for_each(|name| match &node {
             Some(node) => clear_on(session, name, node, true, args.force),
             None => clear_everywhere(session, name, true, args.force),
         }),
@@ -526,10 +527,10 @@ fn clear_spelling(
     ignore_missing(session.update_cib("cib_delete", CONSTRAINTS, document.root()))
 }
 
-/// Removes the expired constraints of `--move` and `--ban`.
+/// Removes the expired constraints of `--move` and `--ban`, for all resources if none is named.
 fn clear_expired(
     session: &mut Session,
-    resource: Option<&str>,
+    resources: &[String],
     args: &Args,
 ) -> Result<(), ReturnCode> {
     let now = crate::times::local_now();
@@ -538,7 +539,7 @@ fn clear_expired(
     let locations = section.into_iter().flat_map(NodeRef::elements);
     for location in locations.filter(|constraint| constraint.is("rsc_location")) {
         let Some(id) = location.attr("id") else { continue };
-        if !matches_filters(location, resource, args) {
+        if !matches_filters(location, resources, args) {
             continue;
         }
         let end_id = match id.starts_with("cli-ban-") {
@@ -564,11 +565,11 @@ fn clear_expired(
 }
 
 /// Whether a location constraint matches `--resource`, `--node` and `--promoted`.
-fn matches_filters(location: NodeRef<'_>, resource: Option<&str>, args: &Args) -> bool {
+fn matches_filters(location: NodeRef<'_>, resources: &[String], args: &Args) -> bool {
     let role = location.attr("role");
     let names_node =
         |node: &String| node_names(location).any(|name| name.eq_ignore_ascii_case(node));
-    resource.is_none_or(|rsc| location.attr("rsc") == Some(rsc))
+    (resources.is_empty() || resources.iter().any(|rsc| location.attr("rsc") == Some(rsc)))
         && (!args.promoted || matches!(role, Some("Promoted" | "Master")))
         && args.node.as_ref().is_none_or(names_node)
 }

@@ -15,6 +15,7 @@ mod conflicts;
 mod constraints;
 mod definition;
 mod digests;
+mod effects;
 mod error;
 mod execute;
 mod list;

@@ -13,12 +13,12 @@ use scheduler::Plan;
 
 use super::args::{Args, AttributeKind};
 use super::definition::new_element;
+use super::effects;
 use super::error::{CommandError, EINVAL, ENXIO, UsageError};
 use super::session::Session;
 use crate::cib_source::query_xpath;
 use crate::errno::ENOTUNIQ;
 use crate::output::{Destination, Format, Output};
-use crate::resources::{BaseNameMatch, find};
 
 const RESOURCES: &str = "resources";
 
@@ -44,40 +44,13 @@ pub(super) fn set(
     // After a failure, this still lists the attributes that were set.
     update.print_settings();
     result?;
+    for Setting { nvpair_id, .. } in update.settings {
+        effects::warn_if_ruled_out(session, &nvpair_id, name, output);
+    }
     if args.attribute_kind == AttributeKind::Meta && !args.force {
-        warn_if_overridden(session, rsc, (name, value), output);
+        effects::warn_if_overridden(session, rsc, (name, value), output);
     }
     Ok(())
-}
-
-/// Warns of each primitive in `rsc` for which a new `target-role`, `is-managed` or `maintenance` is
-/// not in effect, because a rule does not apply or another value takes precedence.
-fn warn_if_overridden(
-    session: &mut Session,
-    rsc: RscIdx,
-    (name, value): (&str, &str),
-    output: &mut Output,
-) {
-    let id = session.cluster[rsc].id.to_string();
-    if !["target-role", "is-managed", "maintenance"].contains(&name) || session.reload().is_err() {
-        return;
-    }
-    let cluster = &session.cluster;
-    let mut stack = Vec::from_iter(find(cluster, &id, BaseNameMatch::Anonymous));
-    let mut overridden = BTreeSet::new();
-    while let Some(resource) = stack.pop().map(|it| &cluster[it]) {
-        stack.extend(&resource.children);
-        let is_effective = resource.meta(name).is_some_and(|it| it.eq_ignore_ascii_case(value));
-        if resource.kind() == ResourceKind::Primitive && !is_effective {
-            overridden.insert(&*resource.def.id);
-        }
-    }
-    for id in overridden {
-        output.error(&format!(
-            "warning: {name}={value} does not apply to {id} now. Check its own meta-attributes and \
-             their rules."
-        ));
-    }
 }
 
 /// `--delete-parameter`
@@ -95,7 +68,9 @@ pub(super) fn delete(
         return Ok(());
     }
     let mut editor = Editor { session, output, force: args.force, is_temporary: false };
-    Ok(editor.delete(rsc, resource, Selector::from_args(name, args))?)
+    editor.delete(rsc, resource, Selector::from_args(name, args))?;
+    effects::warn_if_in_template(session, rsc, (args.attribute_kind, name), output);
+    Ok(())
 }
 
 /// Sets a meta-attribute for `--restart`, or deletes it if `value` is `None`. `resource` is the
@@ -347,6 +322,9 @@ impl Editor<'_> {
         self.print_duplicates(rsc, selector);
         let targets = match selector.kind {
             AttributeKind::Meta => self.choose_targets(rsc, resource, selector, "delete"),
+            AttributeKind::Utilization if !self.force => {
+                vec![self.target_in_clone(rsc, resource, selector, "delete").unwrap_or(rsc)]
+            }
             _ => vec![rsc],
         };
         let mut result = Ok(());
@@ -439,11 +417,13 @@ impl Editor<'_> {
         verb: &str,
     ) -> Option<RscIdx> {
         let name = selector.name;
+        // The schema allows a utilization only in a primitive.
+        let is_for_primitive = selector.kind == AttributeKind::Utilization;
         let is_clone = |cluster: &Cluster, rsc: RscIdx| cluster[rsc].kind() == ResourceKind::Clone;
         let cluster = &self.session.cluster;
         if let Some(parent) = cluster[rsc].parent.filter(|parent| is_clone(cluster, *parent)) {
             let id = cluster[parent].id.to_string();
-            if self.has_attribute(resource, selector) {
+            if is_for_primitive || self.has_attribute(resource, selector) {
                 return Some(rsc);
             }
             self.output.info(&format!(
@@ -456,6 +436,9 @@ impl Editor<'_> {
             let child = child.filter(|child| cluster[*child].kind() == ResourceKind::Primitive);
             let Some(child) = child else { return Some(rsc) };
             let id = clone_strip(&cluster[child].id).to_owned();
+            if is_for_primitive {
+                return Some(child);
+            }
             if !self.has_attribute(&id, selector) {
                 return Some(rsc);
             }

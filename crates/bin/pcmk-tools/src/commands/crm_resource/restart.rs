@@ -7,19 +7,18 @@
 use std::hash::{BuildHasher, RandomState};
 use std::time::{Duration, Instant};
 
-use ha_xml::Document;
+use ha_xml::{Document, Form};
 use pcmk_types::Task;
 use pcmk_types::codes::ReturnCode;
 use pcmk_types::key::clone_strip;
 use planner::simulation::SimulatedCib;
 use sched_model::{Cluster, LocationKind, ResourceKind, Role, RscFlags, RscIdx};
-use scheduler::{Plan, ScoreLogOptions};
 
 use super::args::Args;
 use super::error::{CommandError, EAGAIN, ENXIO, ETIME};
 use super::execute::action_timeout_ms;
 use super::poller::Poller;
-use super::session::{Session, current_unpack_options, unpack};
+use super::session::{Session, next_plan, unpack};
 use super::signals::DeferredSignals;
 use super::{location, parameters};
 use crate::output::Output;
@@ -124,6 +123,32 @@ enum SavedConfig {
     TargetRoles(Vec<(String, Option<String>)>),
 }
 
+impl SavedConfig {
+    /// The shell commands that restore the configuration of `resource`.
+    fn remedy(&self, resource: &str) -> String {
+        match self {
+            // `--clear` would also remove the administrator's own constraints for that node.
+            Self::Ban { host, previous: None } => {
+                let id = location::ban_id(resource, host);
+                format!("cibadmin --delete --xml-text '<rsc_location id=\"{id}\"/>'")
+            }
+            Self::Ban { previous: Some(ban), .. } => {
+                let xml = ban.to_text(Form::UNFORMATTED).replace('\'', "&apos;");
+                format!("cibadmin --replace --scope constraints --xml-text '{xml}'")
+            }
+            Self::TargetRoles(roles) => {
+                let commands = roles.iter().map(|(id, role)| match role {
+                    Some(role) => {
+                        format!("crm_resource -r {id} --force --meta -p {TARGET_ROLE} -v {role}")
+                    }
+                    None => format!("crm_resource -r {id} --force --meta -d {TARGET_ROLE}"),
+                });
+                Vec::from_iter(commands).join("; ")
+            }
+        }
+    }
+}
+
 impl Restart<'_> {
     fn run(&mut self) -> Result<(), ReturnCode> {
         let active = self.active_ids(&self.session.cluster, self.host.as_deref());
@@ -134,7 +159,8 @@ impl Restart<'_> {
         // The configuration is restored even if the resource has not stopped.
         let restored = self.restore_with_retries(&saved).inspect_err(|code| {
             self.print_failure("unset", *code);
-            self.print_remedy(&saved);
+            let (id, commands) = (&self.id, saved.remedy(&self.config_id));
+            self.output.error(&format!("{id} stays stopped. To start it, run: {commands}"));
         });
         self.signals = None;
         stopped.and(restored)?;
@@ -182,26 +208,6 @@ impl Restart<'_> {
             ));
         }
         result
-    }
-
-    /// Tells the user how to revert the temporary change.
-    fn print_remedy(&mut self, saved: &SavedConfig) {
-        let commands = match saved {
-            SavedConfig::Ban { host, .. } => {
-                vec![format!("-r {} --clear -N {host}", self.config_id)]
-            }
-            SavedConfig::TargetRoles(roles) => {
-                Vec::from_iter(roles.iter().map(|(id, role)| match role {
-                    Some(role) => format!("-r {id} --force --meta -p {TARGET_ROLE} -v {role}"),
-                    None => format!("-r {id} --force --meta -d {TARGET_ROLE}"),
-                }))
-            }
-        };
-        let commands = commands.join("; crm_resource ");
-        self.output.error(&format!(
-            "{} stays stopped. To start it, run: crm_resource {commands}",
-            self.id
-        ));
     }
 
     fn restore(&mut self, saved: &SavedConfig) -> Result<(), ReturnCode> {
@@ -409,12 +415,6 @@ impl Restart<'_> {
     }
 }
 
-/// The plan that the DC computes for the cluster.
-fn next_plan(cluster: &Cluster) -> Plan {
-    let input = unpack(planner::predicted(&cluster.document, current_unpack_options()));
-    crate::planning::plan(input.unwrap_or_else(|_| cluster.clone()), ScoreLogOptions::default())
-}
-
 /// The cluster as it will be once its next transition has completed without failures.
 fn after_transition(cluster: &Cluster) -> Result<Cluster, ReturnCode> {
     let plan = next_plan(cluster);
@@ -510,6 +510,20 @@ fn unsettled_among(cluster: &Cluster, ids: &[String]) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_remedy_for_a_ban_touches_no_other_constraint() {
+        let remedy = |previous| SavedConfig::Ban { host: "n1".into(), previous }.remedy("k");
+        assert_eq!(
+            remedy(None),
+            r#"cibadmin --delete --xml-text '<rsc_location id="cli-ban-k-on-n1"/>'"#
+        );
+        let ban = r#"<rsc_location id="cli-ban-k-on-n1" rsc="k" role="Promoted"/>"#;
+        assert_eq!(
+            remedy(Document::parse(ban.as_bytes()).ok()),
+            format!("cibadmin --replace --scope constraints --xml-text '{ban}'")
+        );
+    }
 
     #[test]
     fn a_resource_has_not_started_while_its_start_is_pending_or_has_failed() {

@@ -4,6 +4,7 @@ use ha_xml::{Document, NodeRef};
 use pcmk_proto::cib::{Call, CallOptions, Reply};
 use pcmk_types::codes::{LegacyCode, ReturnCode};
 use sched_model::{Cluster, NodeIdx, ResourceKind, RscIdx, UnpackOptions};
+use scheduler::{Plan, ScoreLogOptions};
 
 use super::args::Args;
 use super::command::{ClusterCommand, Command};
@@ -166,6 +167,12 @@ pub(super) fn current_unpack_options() -> UnpackOptions {
         utc_offset_s: clock.utc_offset_s,
         ..crate::planning::unpack_options()
     }
+}
+
+/// The plan that the DC computes for the cluster.
+pub(super) fn next_plan(cluster: &Cluster) -> Plan {
+    let input = unpack(planner::predicted(&cluster.document, current_unpack_options()));
+    crate::planning::plan(input.unwrap_or_else(|_| cluster.clone()), ScoreLogOptions::default())
 }
 
 /// Upgrades and unpacks a CIB that was queried.

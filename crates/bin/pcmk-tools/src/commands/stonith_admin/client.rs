@@ -116,14 +116,23 @@ impl Client {
         options: i32,
         timeout_s: i64,
     ) -> Result<Document, ReturnCode> {
+        self.call_with_reason(command, options, timeout_s).map_err(|error| error.code)
+    }
+
+    fn call_with_reason(
+        &mut self,
+        command: Command<'_>,
+        options: i32,
+        timeout_s: i64,
+    ) -> Result<Document, FenceError> {
         let (call, text) = self.request(command, options | flags::SYNC, timeout_s);
         let wait = Duration::from_secs(u64::try_from(timeout_s).unwrap_or(0)) + REPLY_MARGIN;
         let reply = self.ipc.request(text.as_bytes(), Some(wait)).map_err(|_| ECOMM)?;
         let reply = Document::parse(&reply.text).map_err(|_| ENOMSG)?;
         if Incoming(reply.root()).call_id() != Some(call) {
-            return Err(ENOMSG);
+            return Err(ENOMSG.into());
         }
-        check_result(reply.root()).map(|()| reply.snapshot()).map_err(|error| error.code)
+        check_result(reply.root()).map(|()| reply.snapshot())
     }
 
     fn change(&mut self, command: Command<'_>) -> Result<(), ReturnCode> {
@@ -157,17 +166,19 @@ impl Client {
         target: &str,
         index: i32,
         devices: Option<&[String]>,
-    ) -> Result<(), ReturnCode> {
+    ) -> Result<(), FenceError> {
         let target = without_controls(target);
         let target = match (target.split_once('='), target.strip_prefix('@')) {
             (Some((name, value)), _) => LevelTarget::Attribute(name, value),
             (None, Some(pattern)) => LevelTarget::Pattern(pattern),
             (None, None) => LevelTarget::Name(&target),
         };
-        match devices.map(|devices| without_controls(&devices.join(","))) {
-            Some(devices) => self.change(Command::AddLevel { target, index, devices: &devices }),
-            None => self.change(Command::RemoveLevel { target, index }),
-        }
+        let devices = devices.map(|devices| without_controls(&devices.join(",")));
+        let command = match &devices {
+            Some(devices) => Command::AddLevel { target, index, devices },
+            None => Command::RemoveLevel { target, index },
+        };
+        self.call_with_reason(command, flags::SELF_FENCING, CHANGE_TIMEOUT_S).map(drop)
     }
 
     /// The registered devices that can fence `target`, or all of them.

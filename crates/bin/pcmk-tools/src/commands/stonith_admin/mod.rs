@@ -56,10 +56,10 @@ enum CommandError {
     Register { device: String, agent: String, code: ReturnCode },
     #[error("Can't unregister device {device}: {}", .code.text())]
     Deregister { device: String, code: ReturnCode },
-    #[error("Can't register topology level {level} for {target}: {}", .code.text())]
-    RegisterLevel { target: String, level: i32, code: ReturnCode },
-    #[error("Can't unregister topology level {level} for {target}: {}{}", .code.text(), level_hint(*.level, *.code))]
-    DeregisterLevel { target: String, level: i32, code: ReturnCode },
+    #[error("Can't register topology level {level} for {target}: {source}")]
+    RegisterLevel { target: String, level: i32, source: FenceError },
+    #[error("Can't unregister topology level {level} for {target}: {source}")]
+    DeregisterLevel { target: String, level: i32, source: FenceError },
     #[error("stonith_admin: Couldn't fence {target}: {source}")]
     Fence { target: String, source: FenceError },
     #[error("stonith_admin: Couldn't unfence {target}: {source}")]
@@ -74,18 +74,13 @@ impl CommandError {
             Self::ListRegistered(code)
             | Self::ListTargets(code)
             | Self::Register { code, .. }
-            | Self::Deregister { code, .. }
-            | Self::RegisterLevel { code, .. }
-            | Self::DeregisterLevel { code, .. } => code.exit(),
-            Self::Fence { source, .. } | Self::Unfence { source, .. } => source.code.exit(),
+            | Self::Deregister { code, .. } => code.exit(),
+            Self::RegisterLevel { source, .. }
+            | Self::DeregisterLevel { source, .. }
+            | Self::Fence { source, .. }
+            | Self::Unfence { source, .. } => source.code.exit(),
         }
     }
-}
-
-/// The fencer refuses a valid index only for a level of the CIB.
-fn level_hint(level: i32, code: ReturnCode) -> &'static str {
-    let is_configured = (0..=9).contains(&level) && code == crate::errno::EINVAL;
-    if is_configured { ". If the CIB has this level, remove it there" } else { "" }
 }
 
 /// A confirmation for a mistyped name releases nothing. One for a removed node can end a hold, so
@@ -174,11 +169,11 @@ fn execute_on_fencer(
         }
         FencerCommand::RegisterLevel { target } => {
             let result = client.set_level(&target, level, Some(&args.devices));
-            result.map_err(|code| CommandError::RegisterLevel { target, level, code })?;
+            result.map_err(|source| CommandError::RegisterLevel { target, level, source })?;
         }
         FencerCommand::DeregisterLevel { target } => {
             let result = client.set_level(&target, level, None);
-            result.map_err(|code| CommandError::DeregisterLevel { target, level, code })?;
+            result.map_err(|source| CommandError::DeregisterLevel { target, level, source })?;
         }
         FencerCommand::Confirm { target } => {
             let result = client.confirm(&target);

@@ -185,6 +185,24 @@ pub(super) enum Command {
     Fencer(FencerCommand),
 }
 
+impl Command {
+    /// Whether the command changes a node's power state or the fencer's configuration.
+    fn is_change(&self) -> bool {
+        use FencerCommand::{Confirm, Deregister, DeregisterLevel, Register, RegisterLevel};
+        matches!(
+            self,
+            Self::Fence { .. }
+                | Self::Fencer(
+                    Confirm { .. }
+                        | Register { .. }
+                        | Deregister { .. }
+                        | RegisterLevel { .. }
+                        | DeregisterLevel { .. }
+                )
+        )
+    }
+}
+
 /// A command that fails at once if the fencer is not running.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum FencerCommand {
@@ -274,7 +292,7 @@ pub(super) enum UsageError {
     #[error("Invalid option: -o {0}: Operation not permitted")]
     ParameterWithoutValue(String),
     #[error("--{0} cannot be combined with another target or command. Run them separately")]
-    DroppedFencing(&'static str),
+    DroppedChange(&'static str),
     /// The environment has no `OCF_RESKEY_` variable for this parameter.
     #[error("Invalid option: -e {0}")]
     UnsetVariable(String),
@@ -283,7 +301,7 @@ pub(super) enum UsageError {
 impl StonithAdminArgs {
     pub(super) fn parse(parsed: &ParsedArgs) -> Result<Self, UsageError> {
         let command = parse_command(parsed).ok_or(UsageError::NoCommand)?;
-        check_fencing_is_alone(parsed)?;
+        check_change_is_alone(parsed, &command)?;
         let needs_agent = matches!(
             command,
             Command::Validate | Command::Metadata | Command::Fencer(FencerCommand::Register { .. })
@@ -321,16 +339,14 @@ impl StonithAdminArgs {
     }
 }
 
-/// Refuses a fencing, unfencing or confirmation that another command would replace.
-fn check_fencing_is_alone(parsed: &ParsedArgs) -> Result<(), UsageError> {
-    // These are in the order of their precedence.
-    const OTHERS: [&str; 4] = ["deregister-level", "register-level", "history", "last"];
-    const FENCINGS: [&str; 4] = ["confirm", "unfence", "fence", "reboot"];
-    let executed =
-        OTHERS.into_iter().chain(FENCINGS).find_map(|name| Some((name, parsed.value(name)?)));
-    let mut fencings = parsed.options.iter().filter(|(name, _)| FENCINGS.contains(name));
-    match fencings.find(|(name, target)| executed != Some((name, target))) {
-        Some((name, _)) => Err(UsageError::DroppedFencing(name)),
+/// Refuses a change that the `executed` command would replace.
+fn check_change_is_alone(parsed: &ParsedArgs, executed: &Command) -> Result<(), UsageError> {
+    let is_dropped = |option: &&(&'static str, String)| {
+        let alone = ParsedArgs { options: vec![(*option).clone()], ..ParsedArgs::default() };
+        parse_command(&alone).is_some_and(|command| command.is_change() && command != *executed)
+    };
+    match parsed.options.iter().find(is_dropped) {
+        Some((name, _)) => Err(UsageError::DroppedChange(name)),
         None => Ok(()),
     }
 }

@@ -314,14 +314,40 @@ fn tolerance_and_history_cleanup_ignore_the_case_of_a_name() {
 
 #[test]
 fn tolerance_does_not_skip_an_action_that_has_been_undone() {
-    let mut bench = Bench::new();
-    bench.register("f", "fence_x", "");
-    for action in ["off", "reboot"] {
-        assert!(bench.fence("n3", action, "").is_ok());
-        bench.now.wall.0 += 1_000_000_000;
+    for (actions, skipped) in [
+        (["off", "on"], "on"),
+        (["on", "off"], "off"),
+        (["off", "reboot"], "reboot"),
+        (["on", "reboot"], "reboot"),
+        (["reboot", "off"], "off reboot"),
+    ] {
+        let mut bench = Bench::new();
+        // Without `on_target`, this node can unfence another one.
+        bench.metadata = "<resource-agent><actions><action name='on'/><action name='off'/>\
+                          <action name='reboot'/></actions></resource-agent>";
+        bench.register("f", "fence_x", "");
+        for action in actions {
+            assert!(bench.fence("n3", action, "").is_ok(), "{action}");
+            bench.now.wall.0 += 1_000_000_000;
+        }
+        let found = ["on", "off", "reboot"]
+            .into_iter()
+            .filter(|action| bench.engine.was_fenced_recently(bench.now, "n3", action, 300));
+        assert_eq!(Vec::from_iter(found).join(" "), skipped, "{actions:?}");
     }
-    let mut is_skipped = |action| bench.engine.was_fenced_recently(bench.now, "n3", action, 300);
-    assert_eq!([is_skipped("off"), is_skipped("reboot")], [false, true]);
+}
+
+#[test]
+fn a_client_cannot_add_a_level_that_could_never_fence() {
+    // The bench takes every pattern for invalid.
+    for (attributes, reason) in [
+        ("target='n3' devices=''", "no devices"),
+        ("target-pattern='n[' devices='f'", "not a valid regular expression"),
+    ] {
+        let level = format!("<fencing-level id='1' index='1' {attributes}/>");
+        let result = Bench::new().request("st_level_add", "", &level);
+        assert!(result.reason.is_some_and(|it| it.contains(reason)), "{attributes}");
+    }
 }
 
 #[test]

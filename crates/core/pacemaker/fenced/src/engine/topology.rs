@@ -63,6 +63,17 @@ impl TopologyLevel {
         Self { target, index, id: attr("id").filter(|id| !id.is_empty()), devices }
     }
 
+    /// Fails if the level could never fence a node.
+    pub(crate) fn check_usable(&self, matches: PatternMatcher) -> Result<(), LevelError> {
+        match &self.target {
+            Some(LevelTarget::Pattern(pattern)) if matches(pattern, "").is_none() => {
+                Err(LevelError::InvalidPattern(pattern.clone()))
+            }
+            _ if self.devices.is_empty() => Err(LevelError::NoDevices),
+            _ => Ok(()),
+        }
+    }
+
     /// `TARGET[INDEX]`, for logs and notifications.
     pub fn label(&self) -> String {
         let target = self.target.as_ref().map(LevelTarget::key);
@@ -84,6 +95,10 @@ pub(crate) enum LevelError {
     InvalidIndexToRemove { index: i32, id: String },
     #[error("Topology level '{id}' is configured in the CIB. Remove it there")]
     Configured { id: String },
+    #[error("Topology level has no devices")]
+    NoDevices,
+    #[error("'{0}' is not a valid regular expression")]
+    InvalidPattern(String),
 }
 
 /// The levels that were registered for one target specification.

@@ -63,7 +63,8 @@ impl Engine {
                 self.reject_unprivileged(client, request)
             }
             (Registration::AddLevel, Some(level), _) => {
-                let outcome = self.topology.add(&level);
+                let usable = level.check_usable(self.settings.pattern_matcher);
+                let outcome = usable.and_then(|()| self.topology.add(&level));
                 self.level_change_result(&level, outcome)
             }
             (Registration::RemoveLevel, Some(level), _) => {

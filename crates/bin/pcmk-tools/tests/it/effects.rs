@@ -1,0 +1,84 @@
+//! Changes by `crm_resource` that the CIB accepts, but that could miss their aim.
+
+use compare::based::{Mode, Setup};
+
+use crate::beside::{Sandbox, Side, words};
+use crate::restart::place;
+
+fn create(place: &Sandbox, section: &str, xml: &str) {
+    let args = ["-C", "-o", section, "-X", xml].map(String::from);
+    let did = place.run("cibadmin", &args, "");
+    assert_eq!(did.code, Some(0), "{did:?}");
+}
+
+/// Runs `crm_resource`, which must succeed, and returns its stderr.
+fn warnings(place: &Sandbox, line: &str) -> String {
+    let did = place.run("crm_resource", &words(line), "");
+    assert_eq!(did.code, Some(0), "{line}: {did:?}");
+    did.err
+}
+
+#[test]
+fn a_value_that_a_template_or_a_rule_overrides_draws_a_warning() {
+    let place = place();
+    create(
+        &place,
+        "resources",
+        "<template id='t' class='ocf' provider='pacemaker' type='Dummy'><instance_attributes id='ts'>\
+         <nvpair id='tp' name='fake' value='1'/></instance_attributes></template>",
+    );
+    create(
+        &place,
+        "resources",
+        "<primitive id='p' template='t'><instance_attributes id='old'><rule id='r' score='1'>\
+         <date_expression id='d' operation='lt' end='2001-01-01'/></rule>\
+         <nvpair id='pp' name='envfile' value='1'/></instance_attributes></primitive>",
+    );
+    assert!(warnings(&place, "-r p -d fake").contains("p still gets fake from its template t"));
+    assert!(warnings(&place, "-r p -p envfile -v 2").contains("the rule of its set old"));
+    for line in ["-r p -p state -v /x", "-r p -d state", "-r p --meta -d fake"] {
+        assert_eq!(warnings(&place, line), "", "{line}");
+    }
+}
+
+#[test]
+fn the_utilization_of_a_clone_is_stored_in_its_primitive() {
+    let place = place();
+    let stored = || place.run("cibadmin", &words("-Q -A //primitive/utilization/nvpair"), "").out;
+    for id in ["k", "k1"] {
+        warnings(&place, &format!("-r {id} --utilization -p cpu -v 2"));
+        assert!(stored().contains("k1-utilization-cpu"), "{id}");
+        warnings(&place, &format!("-r {id} --utilization -d cpu"));
+        assert_eq!(stored(), "", "{id}");
+    }
+}
+
+#[test]
+fn an_expired_ban_is_cleared_under_either_id_of_a_clone() {
+    for (banned, cleared, remains) in [("k1", "k", false), ("k", "k1", false), ("k", "g", true)] {
+        let place = place();
+        let id = format!("cli-ban-{banned}-on-n1");
+        let ban = format!(
+            "<rsc_location id='{id}' rsc='{banned}'><rule id='{id}-rule' score='-INFINITY'>\
+             <date_expression id='{id}-lifetime' operation='lt' end='2001-01-01'/></rule></rsc_location>"
+        );
+        create(&place, "constraints", &ban);
+        warnings(&place, &format!("-r {cleared} --clear --expired"));
+        let constraints = place.run("cibadmin", &words("-Q -o constraints"), "").out;
+        assert_eq!(constraints.contains(&id), remains, "{banned} {cleared}");
+    }
+}
+
+#[test]
+fn a_move_that_the_cluster_will_not_execute_draws_a_warning() {
+    let cib = std::fs::read_to_string(place().path().join("cib.xml")).unwrap();
+    let live = Sandbox::live(Side::Ours, |files| Setup::reference(Mode::Cluster, files));
+    live.put("new.xml", &cib.replace(" admin_epoch=\"0\"", " admin_epoch=\"1\""));
+    let did = live.run("cibadmin", &words("--replace --xml-file new.xml"), "");
+    assert_eq!(did.code, Some(0), "{did:?}");
+    assert_eq!(warnings(&live, "-r g2 --meta -d target-role"), "");
+    assert_eq!(warnings(&live, "-r g --move -N n2 --force"), "");
+    warnings(&live, "-r g --clear");
+    warnings(&live, "-r g1 --ban -N n2");
+    assert!(warnings(&live, "-r g --move -N n2 --force").contains("g will not run on n2 now"));
+}
