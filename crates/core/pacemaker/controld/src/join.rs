@@ -10,7 +10,7 @@ use sansio::mutant;
 use crate::dc::throttle::Throttle;
 use crate::executors::Executors;
 use crate::fsm::{Fsm, State};
-use crate::lineage::Lineage;
+use crate::lineage::LineageTracker;
 use crate::links::attrd::AttrdLink;
 use crate::links::cib::{CibLink, CibReply, CibRequest, Purpose};
 use crate::message::{CrmMessage, Header, system};
@@ -45,7 +45,7 @@ pub(crate) struct JoinState {
     standby_ids: Option<(String, String)>,
     /// What the next join request reports.
     revocations: Revocations,
-    pub(crate) lineage: Lineage,
+    pub(crate) lineage: LineageTracker,
 }
 
 impl JoinState {
@@ -178,7 +178,7 @@ impl MemberJoin<'_> {
             .with(crate::probe_queue::SUPPORTED, "true")
             .with(FEATURE_LIMIT, &self.fsm.max_feature_set().to_string())
             .with(KEPT_QUORUM, &self.nodes.has_kept_quorum().to_string());
-        request = self.state.lineage.add_to(request);
+        request = self.state.lineage.lineage().add_to(request);
         if !self.state.revocations.is_empty() {
             request = request.with(REVOKED_TICKETS, &self.state.revocations.to_string());
         }
@@ -207,7 +207,6 @@ impl MemberJoin<'_> {
         }
         self.fsm.settle_feature_set();
         self.nodes.note_join();
-        self.state.lineage.on_join(Lineage::read(result), self.nodes.is_quorate());
         let (name, feature_set) = (self.nodes.local_name(), self.fsm.feature_set().to_string());
         self.attrd.set(self.rt, name, "#feature-set", Some(&feature_set));
         let is_complete = self.state.has_joined.to_string();

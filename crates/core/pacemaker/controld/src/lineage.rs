@@ -1,20 +1,26 @@
 //! [CTRL-82] Tracks which changes of the configuration were made with quorum.
+//!
+//! The evidence lets a lower version win a join, so it is recorded only where it is certain. Without
+//! it, the higher version wins.
 
 use ha_xml::NodeRef;
 
+use crate::links::cib::{CibLink, CibReply, CibRequest, Purpose};
 use crate::message::CrmMessage;
-use crate::xml::number;
+use crate::nodes::Nodes;
+use crate::runtime::Runtime;
+use crate::xml::{element, number};
 
-/// The XML attributes of a join request, and of a result for the CIB that was synced.
+/// The XML attributes of a join request.
 const BASE: &str = "inquorate_since_epoch";
 const LAST_EDIT: &str = "quorate_edit_epoch";
 
-/// What this controller knows about the changes that have led to its node's configuration.
+/// What is known about the changes that have led to a node's configuration.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Lineage {
-    /// The `epoch` before the first change without quorum, since the last join with quorum.
+    /// The `epoch` after which every edit was made without quorum.
     base: Option<u64>,
-    /// The `epoch` after the last change with quorum, unless a controller has made it.
+    /// The `epoch` after the last edit with quorum. A controller's change is not an edit.
     last_edit: Option<u64>,
 }
 
@@ -28,67 +34,75 @@ impl Lineage {
         message.with_optional(BASE, base.as_deref()).with_optional(LAST_EDIT, last_edit.as_deref())
     }
 
-    /// Takes a notification of the CIB manager that has changed the epoch from `source` to `target`.
+    /// Whether `other` has an edit with quorum that is later than all such edits in this lineage,
+    /// whose own later changes had no quorum.
+    pub(crate) fn lacks_edit_of(self, other: Self) -> bool {
+        self.base.is_some() && other.last_edit > self.base
+    }
+}
+
+/// Whether the changes that the CIB manager reports now were made without quorum.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+enum Isolation {
+    /// The node has quorum, or has not lost it since its first join.
+    #[default]
+    None,
+    /// Quorum is lost, but notifications of earlier changes can still precede the reply to this call.
+    Draining(i32),
+    Confirmed,
+}
+
+/// Derives the local node's [`Lineage`] from the CIB manager's notifications.
+#[derive(Debug, Default)]
+pub(crate) struct LineageTracker {
+    lineage: Lineage,
+    isolation: Isolation,
+}
+
+impl LineageTracker {
+    pub(crate) fn lineage(&self) -> Lineage {
+        self.lineage
+    }
+
+    /// Sends an empty update. It passes through the CPG group, so its reply follows the notifications
+    /// of all changes that were made with quorum.
+    pub(crate) fn on_quorum_lost(&mut self, rt: &mut Runtime, cib: &mut CibLink) {
+        let status = element("status", &[]);
+        let call = cib.send(rt, CibRequest::modify("status", &status), Purpose::QuorumBarrier);
+        self.isolation = Isolation::Draining(call);
+    }
+
+    pub(crate) fn on_barrier(&mut self, reply: &CibReply) {
+        if self.isolation == Isolation::Draining(reply.call) && reply.is_ok() {
+            self.isolation = Isolation::Confirmed;
+        }
+    }
+
+    pub(crate) fn on_quorum(&mut self) {
+        self.isolation = Isolation::None;
+    }
+
+    /// Takes the notification of a change of the configuration, from epoch `source` to `target`.
     pub(crate) fn on_change(
         &mut self,
         notification: NodeRef<'_>,
         (source, target): (u64, u64),
-        is_quorate: bool,
+        nodes: &Nodes,
     ) {
-        if target < source {
-            // `admin_epoch` was raised, and earlier epochs are not comparable.
-            *self = Self::default();
-            return;
-        }
         let is_controller =
             matches!(notification.attr("cib_clientname"), Some("crmd" | "pacemaker-controld"));
         let is_sync = is_controller && notification.attr("cib_op") == Some("cib_replace");
-        if is_quorate && !is_controller {
-            self.last_edit = Some(target);
-        } else if !is_quorate && !is_sync {
-            self.base.get_or_insert(source);
-        }
-    }
-
-    /// Adopts the lineage of the CIB that a join has synced. A quorate partition has accepted that CIB.
-    pub(crate) fn on_join(&mut self, synced: Self, is_quorate: bool) {
-        self.base = synced.base.filter(|_| !is_quorate);
-        self.last_edit = self.last_edit.max(synced.last_edit);
-    }
-
-    /// Whether this configuration has changes without quorum, and lacks an edit that `other` has
-    /// made with quorum meanwhile.
-    pub(crate) fn lacks_edit_of(self, other: Self, other_has_kept_quorum: bool) -> bool {
-        let Some(base) = self.base else { return false };
-        // An edit after the merge reaches both nodes. But `base` can also be left from long ago,
-        // because a node does not join again when its partition gains quorum. Another node that was
-        // away is then only behind.
-        let has_later_edit = self.last_edit > Some(base);
-        other.last_edit > Some(base)
-            && other.last_edit != self.last_edit
-            && (other_has_kept_quorum || !has_later_edit)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_an_edit_with_quorum_after_the_split_is_a_conflict() {
-        for (own_edit, other_edit, has_kept_quorum, expected, case) in [
-            (Some(9), Some(9), true, false, "no edit since the split"),
-            (None, None, true, false, "a new cluster, with only the controllers' changes"),
-            (None, None, false, false, "a restarted node"),
-            (Some(9), Some(11), true, true, "an edit"),
-            (Some(9), Some(11), false, true, "an edit before the majority has lost quorum"),
-            (Some(35), Some(31), true, true, "edits after the merge"),
-            (Some(150), Some(150), true, false, "the same configuration"),
-            (Some(150), Some(148), false, false, "a node that was away"),
-        ] {
-            let own = Lineage { base: Some(10), last_edit: own_edit };
-            let other = Lineage { base: None, last_edit: other_edit };
-            assert_eq!(own.lacks_edit_of(other, has_kept_quorum), expected, "{case}");
+        if is_sync || target < source {
+            // The configuration is another node's, or `admin_epoch` was raised.
+            self.lineage = Lineage::default();
+        } else if self.isolation == Isolation::Confirmed {
+            self.lineage.base.get_or_insert(source);
+        } else if !is_controller {
+            self.lineage.base = None;
+            // A node that has not joined a quorate partition may have an outdated or empty CIB.
+            if nodes.has_kept_quorum() {
+                self.lineage.last_edit = Some(target);
+            }
         }
     }
 }

@@ -207,6 +207,10 @@ impl Membership<'_> {
         write_quorum(self.rt, self.cib, self.nodes);
         if is_quorate {
             self.rt.arm(Timer::QuorumSettled, QUORUM_SETTLES);
+            let version = planner::dc_version(self.fsm.feature_set());
+            if self.options.dc_value("dc-version") != Some(&version) {
+                self.options.write(self.rt, self.cib, &[("dc-version", &version)]);
+            }
         } else {
             self.transition.abort(self.rt, self.fsm, Abort::restart("Quorum lost"));
         }

@@ -17,6 +17,7 @@ use sansio::edge::Level;
 
 use self::reader::OptionReader;
 use crate::links::cib::{CibLink, CibReply, CibRequest, Purpose};
+use crate::nodes::Nodes;
 use crate::runtime::{Runtime, Timer};
 use crate::xml::{add, element};
 
@@ -215,6 +216,12 @@ impl Options {
         let section = self.section_with(values);
         let request = CibRequest::modify("crm_config", &section);
         cib.update(rt, request, format!("Update of {}", names.join(", ")));
+    }
+
+    /// [CTRL-3] Whether a DC leaves `dc-version` as it is. A change after the loss of quorum would
+    /// raise the epoch, and could then outweigh an edit in the quorate partition.
+    pub(crate) fn defers_dc_version(&self, nodes: &Nodes) -> bool {
+        nodes.has_been_quorate() && !nodes.is_quorate() && !self.ignores_quorum
     }
 
     /// An update of `crm_config` that has each option in the set that has it already.

@@ -73,6 +73,11 @@ impl Controller {
     }
 
     pub(super) fn on_view(&mut self, is_quorate: bool, id: u64) {
+        if is_quorate {
+            self.join.lineage.on_quorum();
+        } else if self.nodes.is_quorate() && self.join.has_joined() {
+            self.join.lineage.on_quorum_lost(&mut self.rt, &mut self.cib);
+        }
         self.membership().on_view(is_quorate, id);
         self.election.check(&self.fsm, &self.nodes);
         self.start_if_ready();
@@ -187,6 +192,7 @@ impl Controller {
                 let restart = self.dc_join().on_epoch_raised(reply);
                 self.restart_round_if(restart.as_ref());
             }
+            Purpose::QuorumBarrier => self.join.lineage.on_barrier(reply),
             Purpose::Sync(from) => {
                 let restart = self.dc_join().on_synced(&from, reply);
                 self.restart_round_if(restart.as_ref());
@@ -238,7 +244,7 @@ impl Controller {
     fn on_cib_change(&mut self, notification: NodeRef<'_>) {
         let diff = CibDiff::read(notification, self.cib.has_refresh_notifications());
         if let Some(epochs) = diff.epochs {
-            self.join.lineage.on_change(notification, epochs, self.nodes.is_quorate());
+            self.join.lineage.on_change(notification, epochs, &self.nodes);
         }
         if diff.changes_options {
             Options::query(&mut self.rt, &mut self.cib);

@@ -138,6 +138,7 @@ impl Controller {
             ("dc-version", version.as_str()),
             ("cluster-infrastructure", "corosync"),
         ];
+        values.retain(|(name, _)| *name != "dc-version" || !options.defers_dc_version(&self.nodes));
         let name = self.nodes.cluster_name().filter(|_| options.dc_value("cluster-name").is_none());
         values.extend(name.map(|name| ("cluster-name", name)));
         if values.iter().all(|(name, value)| options.dc_value(name) == Some(value)) {

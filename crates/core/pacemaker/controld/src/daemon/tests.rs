@@ -17,6 +17,7 @@ mod returns;
 mod roll_call;
 mod rules;
 mod takeover;
+mod terminations;
 mod throttle;
 mod tickets;
 mod timeouts;

@@ -39,7 +39,7 @@ pub(crate) struct CibDiff<'a> {
     pub(crate) feature_set: Option<FeatureSet>,
     /// Whether that update has changed the feature set.
     pub(crate) sets_feature_set: bool,
-    /// The `epoch` before and after the change, if they differ.
+    /// The `epoch` before and after a change of the epoch or the configuration.
     pub(crate) epochs: Option<(u64, u64)>,
     /// `None` if the notification has no patch.
     pub(crate) changes: Option<Vec<Change<'a>>>,
@@ -77,7 +77,7 @@ impl<'a> CibDiff<'a> {
         Self {
             epochs: epoch("source")
                 .zip(epoch("target"))
-                .filter(|(source, target)| source != target),
+                .filter(|(source, target)| source != target || touches(&["cib", "configuration"])),
             changes_options: changes.iter().any(Change::changes_options),
             replaces_nodes: touches_nodes && is_untrusted,
             feature_set,

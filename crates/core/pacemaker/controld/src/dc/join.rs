@@ -51,8 +51,6 @@ pub(crate) struct JoinRound {
     ticket_query: Option<(i32, String)>,
     /// The conflict for which a node was asked to raise its epoch since the last sync.
     conflict: Option<partitions::Conflict>,
-    /// The lineage of the CIB that the DC has last sent to all nodes.
-    synced: crate::lineage::Lineage,
     /// The end of `join-integration-timeout`.
     deadline: Mono,
     /// Nodes that got an offer although they were fenced.
@@ -72,6 +70,8 @@ impl JoinRound {
     /// Readmits a node whose CIB could not be synchronized, because it has left the cluster.
     pub(crate) fn on_node_left(&mut self, name: &str) {
         self.admission.clear_failed_sync(name);
+        // Another node of its partition can be asked to raise its epoch.
+        self.conflict.take_if(|conflict| conflict.quorate == name);
     }
 
     /// Raises the signal for the next phase if no node is outstanding, or for new offers if the

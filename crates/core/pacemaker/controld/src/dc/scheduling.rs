@@ -6,6 +6,7 @@ use cib::Operation;
 use cib_status::NodeState;
 use ha_xml::{Document, Form, NodeRef};
 use messaging::cluster::ConfiguredNode;
+use messaging::cluster::MembershipState;
 use planner::Planner;
 use sansio::edge::{Level, Output, PersistId};
 use sansio::{Mono, Now, mutant};
@@ -116,6 +117,7 @@ impl Scheduler<'_> {
         let cib = document.root();
         self.snapshots.on_input(self.rt, self.nodes.membership_id(), cib);
         self.transition.missed_failures.on_input(self.rt, self.attrd, cib);
+        self.clear_fulfilled_terminations(cib);
         let configured = configured_nodes(cib);
         self.nodes.with_cache(|peers| peers.set_configured(&configured));
         self.nodes.with_cache(|peers| {
@@ -163,6 +165,22 @@ impl Scheduler<'_> {
             let state = element("node_state", &[("id", node), (NodeState::ADDED, "1")]);
             let description = format!("Status update for new remote node {node}");
             self.cib.update(self.rt, CibRequest::modify("status", &state), description);
+        }
+    }
+
+    /// [CTRL-94] Deletes the requests to fence a node that is cleanly down.
+    fn clear_fulfilled_terminations(&mut self, cib: NodeRef<'_>) {
+        for state in cib_status::cluster_nodes(cib) {
+            let is_down = state.has_left() && state.expected() == Some("down");
+            let name = state.name();
+            let is_back = self.nodes.iter().any(|peer| {
+                peer.name.as_deref() == Some(name) && peer.state == Some(MembershipState::Member)
+            });
+            if is_down && !is_back && state.attributes(|it| it == "terminate").next().is_some() {
+                let text = format!("Discarding the request to fence {name}, which is already down");
+                self.rt.log(Level::Notice, text);
+                self.attrd.set(self.rt, name, "terminate", None);
+            }
         }
     }
 

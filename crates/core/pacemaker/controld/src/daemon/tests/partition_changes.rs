@@ -85,43 +85,82 @@ fn more_changes_without_quorum_win_only_if_the_quorate_partition_has_made_none()
     );
 }
 
-#[test]
-fn a_node_reports_which_changes_had_quorum() {
-    const EDIT: &str = "cib_op='cib_replace' cib_clientname='cibadmin'";
-    const SYNC: &str = "cib_op='cib_replace' cib_clientname='crmd'";
-    const NEW_DC: &str = "cib_op='cib_modify' cib_clientname='crmd'";
-    for (changes, expected) in [
-        (&[(false, EDIT, 7, 8), (false, EDIT, 8, 9)][..], [Some(7), None]),
-        (&[(false, NEW_DC, 7, 8), (true, EDIT, 8, 9)], [Some(7), Some(9)]),
-        (&[(false, EDIT, 7, 7), (true, NEW_DC, 7, 8), (true, SYNC, 8, 9)], [None, None]),
-        (&[(false, SYNC, 7, 20), (false, EDIT, 20, 21)], [Some(20), None]),
-        (&[(true, EDIT, 7, 8), (true, EDIT, 8, 1)], [None, None]),
-    ] {
-        let mut kit = Kit::member();
-        for (is_quorate, head, from, to) in changes {
-            kit.core.nodes.set_quorate(*is_quorate);
-            let diff = format!(
-                "<notify t='cib_notify' subt='cib_diff_notify' {head}><cib_update_result><diff format='2'>\
-                 <version><source epoch='{from}'/><target epoch='{to}'/></version></diff>\
-                 </cib_update_result></notify>"
-            );
-            kit.event("cib_shm", &diff);
+/// What happens to a controller.
+#[derive(Clone, Copy, Debug)]
+enum Step {
+    Quorum(bool),
+    /// Quorum is lost, and the CIB manager has not answered since.
+    UnansweredLoss,
+    /// A notification with these XML attributes, and the epochs before and after the change.
+    Change(&'static str, u32, u32),
+}
+
+const EDIT: &str = "cib_op='cib_replace' cib_clientname='cibadmin'";
+const SYNC: &str = "cib_op='cib_replace' cib_clientname='crmd'";
+const NEW_DC: &str = "cib_op='cib_modify' cib_clientname='crmd'";
+
+fn epochs_after(mut kit: Kit, steps: &[Step]) -> [Option<u32>; 2] {
+    for step in steps {
+        match *step {
+            Step::Quorum(is_quorate) => {
+                kit.core.on_view(is_quorate, 2);
+                kit.run();
+            }
+            Step::UnansweredLoss => {
+                kit.cib_hangs = true;
+                kit.core.on_view(false, 2);
+            }
+            Step::Change(head, from, to) => {
+                let diff = format!(
+                    "<notify t='cib_notify' subt='cib_diff_notify' {head}><cib_update_result>\
+                     <diff format='2'><version><source epoch='{from}'/><target epoch='{to}'/></version>\
+                     <change operation='delete' path='/cib/configuration/tags'/></diff>\
+                     </cib_update_result></notify>"
+                );
+                kit.event("cib_shm", &diff);
+            }
         }
-        assert_eq!(reported_epochs(&mut kit), expected, "{changes:?}");
+    }
+    kit.release_cib_replies();
+    reported_epochs(&mut kit)
+}
+
+#[test]
+fn a_node_reports_only_what_is_certain_about_its_changes() {
+    use Step::{Change, Quorum, UnansweredLoss};
+    const LOST: Step = Quorum(false);
+    for (steps, expected) in [
+        (
+            &[Change(EDIT, 6, 7), LOST, Change(EDIT, 7, 8), Change(EDIT, 8, 9)][..],
+            [Some(7), Some(7)],
+        ),
+        (&[LOST, Change(NEW_DC, 7, 8), Quorum(true), Change(NEW_DC, 8, 9)], [Some(7), None]),
+        // These edits may have had quorum.
+        (&[UnansweredLoss, Change(EDIT, 7, 8)], [None, None]),
+        (&[LOST, Change(EDIT, 7, 8), Quorum(true), Change(EDIT, 8, 9)], [None, None]),
+        // A sync can replace the configuration and keep the epoch.
+        (&[Change(EDIT, 6, 7), LOST, Change(EDIT, 7, 8), Change(SYNC, 8, 8)], [None, None]),
+        (&[LOST, Change(SYNC, 7, 20), Change(EDIT, 20, 21)], [Some(20), None]),
+        (&[Change(EDIT, 7, 8), Change(EDIT, 8, 1)], [None, None]),
+    ] {
+        assert_eq!(epochs_after(Kit::member(), steps), expected, "{steps:?}");
     }
 }
 
 #[test]
-fn a_node_takes_over_the_lineage_of_a_sync() {
-    let mut kit = Kit::member();
-    for (is_quorate, expected) in [(false, [Some(7), Some(5)]), (true, [None, Some(5)])] {
-        kit.core.nodes.set_quorate(is_quorate);
-        kit.receive(2, &message("join_offer", FROM_DC, ""));
-        let head = format!(
-            "{FROM_DC} join_ack_nack='true' inquorate_since_epoch='7' quorate_edit_epoch='5'"
-        );
-        kit.receive(2, &message("join_ack_nack", &head, ""));
-        assert_eq!(reported_epochs(&mut kit), expected);
+fn a_node_that_has_not_joined_reports_nothing() {
+    let steps = [Step::Change(EDIT, 0, 1), Step::Quorum(false), Step::Change(EDIT, 1, 2)];
+    assert_eq!(epochs_after(Kit::new(), &steps), [None, None]);
+}
+
+/// [CTRL-3]
+#[test]
+fn a_dc_that_has_lost_quorum_leaves_dc_version_alone() {
+    for is_quorate in [true, false] {
+        let mut kit = Kit::member();
+        kit.core.on_view(is_quorate, 2);
+        kit.win_election();
+        assert_eq!(kit.count("cib_shm", &["cib_modify", "dc-version"]) > 0, is_quorate);
     }
 }
 

@@ -95,9 +95,8 @@ impl DcJoin<'_> {
             return self.on_sync_failed(from, reply);
         }
         (self.round.sync_retries, self.round.conflict) = (0, None);
-        self.round.synced = self.round.partitions.lineage_of(from);
         self.restore_feature_set();
-        if !self.nodes.is_local(from) {
+        if !self.nodes.is_local(from) && !self.options.defers_dc_version(self.nodes) {
             // [CTRL-3] That CIB may describe the DC of another partition.
             let version = planner::dc_version(self.fsm.feature_set());
             self.options.write(self.rt, self.cib, &[("dc-version", &version)]);
@@ -231,7 +230,6 @@ impl DcJoin<'_> {
         }
         let was_fenced = is_accepted && self.executors.note_return(&name);
         let result = result.with_optional(WAS_FENCED, was_fenced.then_some("true"));
-        let result = self.round.synced.add_to(result);
         self.nodes.send(self.rt, &name, &result.with("join_ack_nack", &is_accepted.to_string()));
         if is_accepted {
             self.set_phase(node, JoinPhase::Finalized);

@@ -45,15 +45,14 @@ impl Report {
         // partitions differ in that.
         let is_tie = self.version() == best.version() && self.origin != best.origin;
         (is_tie && self.has_kept_quorum && !best.has_kept_quorum)
-            || (self.admin_epoch == best.admin_epoch
-                && best.lineage.lacks_edit_of(self.lineage, self.has_kept_quorum))
+            || (self.admin_epoch == best.admin_epoch && best.lineage.lacks_edit_of(self.lineage))
     }
 }
 
 /// A node of each of two partitions that have both changed the configuration.
 #[derive(Debug)]
 pub(super) struct Conflict {
-    quorate: String,
+    pub(super) quorate: String,
     inquorate: String,
 }
 
@@ -94,10 +93,6 @@ impl Partitions {
             .filter(move |(name, _)| is_admitted(name))
     }
 
-    pub(super) fn lineage_of(&self, node: &str) -> Lineage {
-        self.0.get(node).map(|it| it.lineage).unwrap_or_default()
-    }
-
     /// The revocations that the nodes other than `except` have reported.
     pub(super) fn revocations(&self, except: &str) -> Revocations {
         let mut all = Revocations::default();
@@ -110,7 +105,10 @@ impl Partitions {
     fn rival_of(&self, best: &str, nodes: &Nodes) -> Option<&str> {
         let best = self.0.get(best)?;
         let rivals = self.admitted(nodes).filter(|(_, it)| it.outranks(best));
-        rivals.min_by_key(|(_, it)| (!it.has_kept_quorum, Reverse(it.epoch))).map(|(name, _)| name)
+        let rank = |(name, it): &(&str, &Report)| {
+            (!it.has_kept_quorum, Reverse(it.epoch), !nodes.is_local(name))
+        };
+        rivals.min_by_key(rank).map(|(name, _)| name)
     }
 }
 

@@ -30,6 +30,8 @@ pub(crate) enum Purpose {
     Tickets(String),
     /// Query the version of a node that was asked to raise its epoch.
     RaisedEpoch,
+    /// An empty update after the loss of quorum, whose reply follows all earlier notifications.
+    QuorumBarrier,
     /// Send the CIB of this node to all nodes.
     Sync(String),
     /// Write the resource histories of these nodes, which have joined.
@@ -73,6 +75,7 @@ impl Purpose {
             | Self::CrashInput
             | Self::NodesForRaise
             | Self::SchemaSupport
+            | Self::QuorumBarrier
             | Self::NameConflicts => false,
             // The reply to this query decides which nodes are fenced.
             Self::ExpectedStates
@@ -107,6 +110,7 @@ impl fmt::Display for Purpose {
             Self::CrashInput => f.write_str("Query of the CIB after the scheduler disconnected"),
             Self::ExpectedStates => f.write_str("Query of the expected node states"),
             Self::RaisedEpoch => f.write_str("Query of the quorate partition's epoch"),
+            Self::QuorumBarrier => f.write_str("Empty update after the loss of quorum"),
             Self::Sync(from) => write!(f, "Sync of the CIB from {from}"),
             Self::History(nodes) => {
                 write!(f, "Update of the resource history of {}", nodes.join(", "))
