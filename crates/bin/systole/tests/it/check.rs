@@ -88,6 +88,37 @@ fn check_finds_faults_in_the_cib() {
 }
 
 #[test]
+fn check_finds_levels_that_the_fencer_cannot_use() {
+    let scratch = Scratch::new("check-hidden-levels");
+    let topology = |levels: &[(&str, u8)]| {
+        let levels = String::from_iter(levels.iter().enumerate().map(|(at, (target, index))| {
+            format!(r#"<fencing-level id="l{at}" {target} index="{index}" devices="pdu"/>"#)
+        }));
+        format!("s|</constraints>|&<fencing-topology>{levels}</fencing-topology>|")
+    };
+    let [name, some, all] = [r#"target="n1""#, r#"target-pattern="1""#, r#"target-pattern="n""#];
+    for (levels, expected) in [
+        ([(name, 1), (all, 1)], (0, "")),
+        ([(all, 1), (all, 2)], (0, "")),
+        ([(name, 1), (all, 2)], (1, "fencing-level")),
+        ([(some, 1), (all, 1)], (1, "fencing-level")),
+    ] {
+        assert_findings(&scratch, &topology(&levels), CHECK, expected);
+    }
+    let utilization = r#"s|<node id="1" uname="n1"/>|<node id="1" uname="n1"><utilization id="u"><nvpair id="u1" name="rack" value="1"/></utilization></node>|"#;
+    let by_rack = topology(&[(r#"target-attribute="rack" target-value="1""#, 1)]);
+    assert_findings(&scratch, &format!("{utilization}; {by_rack}"), CHECK, (1, "fencing-level"));
+    for (is_unique, expected) in
+        [(false, (0, "")), (true, (2, "unfenceable-node fencing-level node-failure"))]
+    {
+        let clone = format!(
+            r#"s|<primitive id="pdu"|<clone id="c"><meta_attributes id="m"><nvpair id="g" name="globally-unique" value="{is_unique}"/></meta_attributes>&|; s|<primitive id="db"|</clone>&|"#
+        );
+        assert_findings(&scratch, &format!("{clone}; {}", topology(&[(name, 1)])), CHECK, expected);
+    }
+}
+
+#[test]
 fn check_finds_references_to_unknown_nodes() {
     let scratch = Scratch::new("check-unknown-nodes");
     let rack = r#"s|<node id="1" uname="n1"/>|<node id="1" uname="n1"><instance_attributes id="a"><nvpair id="a1" name="rack" value="1"/></instance_attributes></node>|"#;

@@ -7,7 +7,7 @@ use pcmk_types::FeatureSet;
 
 use super::device::{Device, HostCheck, WATCHDOG, is_watchdog_agent};
 use super::nodes::CibNodes;
-use super::topology::{PatternMatcher, Topology, TopologyLevel};
+use super::topology::{LevelTarget, PatternMatcher, Topology, TopologyLevel};
 
 /// The part of the CIB that the fencer of one node needs.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -72,12 +72,39 @@ impl FencingConfig {
 
     /// The device IDs of each topology level that applies to `target`, in order.
     pub fn levels_for(&self, target: &str, matches: PatternMatcher) -> Vec<Vec<String>> {
+        let topology = self.topology();
+        let levels = topology.levels_for(target, matches, &self.nodes.attributes);
+        levels.into_iter().flat_map(|levels| levels.values().cloned()).collect()
+    }
+
+    /// Whether the name, pattern or attribute of a level includes a node.
+    pub fn is_target(&self, level: &TopologyLevel, node: &str, matches: PatternMatcher) -> bool {
+        level.target.as_ref().is_some_and(|it| it.includes(node, matches, &self.nodes.attributes))
+    }
+
+    /// The IDs of the levels that include a node, but are not used for it. A level is left out if
+    /// one with the node's name and the same index replaces it, which is how to make an exception.
+    pub fn hidden_levels(&self, node: &str, matches: PatternMatcher) -> Vec<&str> {
+        let topology = self.topology();
+        let Some((used, levels)) = topology.select(node, matches, &self.nodes.attributes) else {
+            return Vec::new();
+        };
+        let is_hidden = |level: &&TopologyLevel| {
+            let is_replaced =
+                matches!(used, LevelTarget::Name(_)) && levels.contains_key(&level.index);
+            self.is_target(level, node, matches)
+                && level.target.as_ref().is_some_and(|it| it.key() != used.key())
+                && !is_replaced
+        };
+        self.levels.iter().filter(is_hidden).filter_map(|level| level.id.as_deref()).collect()
+    }
+
+    fn topology(&self) -> Topology {
         let mut topology = Topology::default();
         for level in &self.levels {
             // The fencer ignores an invalid level too.
             let _ = topology.add(level);
         }
-        let levels = topology.levels_for(target, matches, &self.nodes.attributes);
-        levels.into_iter().flat_map(|levels| levels.values().cloned()).collect()
+        topology
     }
 }

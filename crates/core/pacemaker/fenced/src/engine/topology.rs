@@ -14,6 +14,9 @@ const MAX_LEVEL: i32 = 9;
 /// Returns `None` if the expression is invalid.
 pub type PatternMatcher = fn(&str, &str) -> Option<bool>;
 
+/// The names and values of each node's permanent attributes, by node name.
+type NodeAttributes = BTreeMap<String, Vec<(String, String)>>;
+
 /// The nodes to which a topology level applies.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum LevelTarget {
@@ -31,6 +34,22 @@ impl LevelTarget {
         match self {
             Self::Name(text) | Self::Pattern(text) => text.clone(),
             Self::Attribute(name, value) => format!("{name}={value}"),
+        }
+    }
+
+    pub(crate) fn includes(
+        &self,
+        node: &str,
+        matches: PatternMatcher,
+        attributes: &NodeAttributes,
+    ) -> bool {
+        match self {
+            Self::Name(name) => name.eq_ignore_ascii_case(node),
+            Self::Pattern(pattern) => matches(pattern, node).unwrap_or(false),
+            Self::Attribute(name, value) => {
+                let own = attributes.iter().filter(|(it, _)| it.eq_ignore_ascii_case(node));
+                own.flat_map(|(_, pairs)| pairs).any(|(n, v)| n == name && v == value)
+            }
         }
     }
 }
@@ -108,10 +127,10 @@ struct TargetLevels {
     levels: BTreeMap<i32, Vec<String>>,
 }
 
-/// All registered levels, by [`LevelTarget::key`].
+/// All registered levels. The targets are in the order of their first levels.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Topology {
-    entries: BTreeMap<String, TargetLevels>,
+    entries: Vec<TargetLevels>,
 }
 
 impl Topology {
@@ -130,9 +149,12 @@ impl Topology {
             // fail.
             return Ok(());
         }
-        let new = || TargetLevels { target: target.clone(), levels: BTreeMap::new() };
-        let entry = self.entries.entry(target.key()).or_insert_with(new);
-        entry.levels.entry(level.index).or_default().extend(level.devices.iter().cloned());
+        let at = self.position(target).unwrap_or_else(|| {
+            self.entries.push(TargetLevels { target: target.clone(), levels: BTreeMap::new() });
+            self.entries.len() - 1
+        });
+        let levels = &mut self.entries[at].levels;
+        levels.entry(level.index).or_default().extend(level.devices.iter().cloned());
         Ok(())
     }
 
@@ -142,38 +164,44 @@ impl Topology {
             let id = level.id.clone().unwrap_or_default();
             return Err(LevelError::InvalidIndexToRemove { index: level.index, id });
         }
-        let Some(key) = level.target.as_ref().map(LevelTarget::key) else { return Ok(()) };
-        if level.index == 0 {
-            self.entries.remove(&key);
-        } else if let Some(entry) = self.entries.get_mut(&key) {
-            entry.levels.remove(&level.index);
-        }
+        let Some(at) = level.target.as_ref().and_then(|it| self.position(it)) else {
+            return Ok(());
+        };
+        self.entries[at].levels.retain(|index, _| level.index != 0 && *index != level.index);
+        self.entries.retain(|entry| !entry.levels.is_empty());
         Ok(())
     }
 
-    /// The devices of each level that applies to a target. Levels that name the target take
-    /// precedence over those that match by pattern or attribute (FENCE-20).
+    /// The devices of each level that applies to a target.
     pub(crate) fn levels_for(
         &self,
         target: &str,
         matches: PatternMatcher,
-        attributes: &BTreeMap<String, Vec<(String, String)>>,
+        attributes: &NodeAttributes,
     ) -> Option<&BTreeMap<i32, Vec<String>>> {
-        let applies = |entry: &&TargetLevels| match &entry.target {
-            LevelTarget::Name(name) => name.eq_ignore_ascii_case(target),
-            LevelTarget::Pattern(pattern) => matches(pattern, target).unwrap_or(false),
-            LevelTarget::Attribute(name, value) => {
-                let of_target =
-                    attributes.iter().filter(|(node, _)| node.eq_ignore_ascii_case(target));
-                of_target.flat_map(|(_, pairs)| pairs).any(|(n, v)| n == name && v == value)
-            }
-        };
+        self.select(target, matches, attributes).map(|(_, levels)| levels)
+    }
+
+    /// [FENCE-20] The target specification that applies to a node, with its levels. A name takes
+    /// precedence over the first pattern or attribute that matches.
+    pub(crate) fn select(
+        &self,
+        target: &str,
+        matches: PatternMatcher,
+        attributes: &NodeAttributes,
+    ) -> Option<(&LevelTarget, &BTreeMap<i32, Vec<String>>)> {
         let rank = |entry: &&TargetLevels| match &entry.target {
             LevelTarget::Name(name) => u8::from(name != target),
             LevelTarget::Pattern(_) | LevelTarget::Attribute(..) => 2,
         };
-        let entries = self.entries.values().filter(|entry| !entry.levels.is_empty());
-        entries.filter(applies).min_by_key(rank).map(|entry| &entry.levels)
+        let entries =
+            self.entries.iter().filter(|it| it.target.includes(target, matches, attributes));
+        entries.min_by_key(rank).map(|entry| (&entry.target, &entry.levels))
+    }
+
+    fn position(&self, target: &LevelTarget) -> Option<usize> {
+        let key = target.key();
+        self.entries.iter().position(|entry| entry.target.key() == key)
     }
 }
 
@@ -228,6 +256,20 @@ mod tests {
         };
         assert_eq!(first("N1").as_deref(), Some("own"));
         assert_eq!(first("n2").as_deref(), Some("all"), "a level without devices does not count");
+    }
+
+    #[test]
+    fn the_first_pattern_that_matches_applies() {
+        for patterns in [["n3", ".*"], [".*", "n3"]] {
+            let mut topology = Topology::default();
+            for pattern in patterns {
+                let text =
+                    format!("id='l' target-pattern='{pattern}' index='1' devices='{pattern}'");
+                topology.add(&level(&text)).expect("a level");
+            }
+            let levels = topology.levels_for("n3", |_, _| Some(true), &BTreeMap::new());
+            assert_eq!(levels.expect("a match")[&1], patterns[..1]);
+        }
     }
 
     #[test]

@@ -6,18 +6,17 @@ use std::ops::RangeInclusive;
 use agents::fence::DeviceDefinition;
 use fenced::engine::{CandidateDevice, WATCHDOG};
 use fenced::{FencingConfig, ReadConfigJob};
-use ha_xml::NodeRef;
 use pcmk_types::key::clone_strip;
 use pcmk_types::score::parse_score;
 use sansio::{Cancel, Job};
 use sched_model::node::NodeKind;
 use sched_model::role::NoQuorumPolicy;
-use sched_model::{NodeIdx, RscFlags, RscIdx};
+use sched_model::{NodeIdx, RscIdx};
 use scheduler::Plan;
 
 use crate::audit::history::FailedDevices;
 use crate::audit::report::{CLUSTER, list};
-use crate::audit::{CorosyncFacts, Evidence, Report, plugs};
+use crate::audit::{CorosyncFacts, Evidence, Report, levels, plugs};
 
 /// These agents only test a condition, so they fence nothing without another device in their level.
 const HEURISTICS: &str = "fence_heuristics_";
@@ -25,6 +24,7 @@ const HEURISTICS: &str = "fence_heuristics_";
 /// The configuration as the fencer of each cluster node reads it.
 struct Fencers<'a> {
     evidence: &'a Evidence,
+    plan: &'a Plan,
     by_node: BTreeMap<&'a str, FencingConfig>,
     failed: &'a FailedDevices,
 }
@@ -80,7 +80,9 @@ pub(crate) fn check(
             fencers.report_unfenceable(name, reason, report);
         }
     }
-    check_levels(evidence, plan, report);
+    if let Some(config) = fencers.by_node.values().next() {
+        levels::check(config, evidence, plan, report);
+    }
     check_races(&fencers, plan, report);
     let targets = plan.nodes.iter().map(|node| &*node.name);
     plugs::check(
@@ -98,60 +100,6 @@ pub(crate) fn device_targets(evidence: &Evidence, plan: &Plan) -> BTreeSet<Strin
     configs.retain(|name, _| plan.node_named(name).is_some_and(|node| plan[node].online));
     let has_device = |name: &str| configs.values().any(|it| !it.devices_for(name).is_empty());
     plan.nodes.iter().filter(|it| has_device(&it.name)).map(|it| it.name.to_string()).collect()
-}
-
-/// Warns about fencing levels that name an unknown device or apply to no node. A working later
-/// level would hide such an error until that level fails too.
-fn check_levels(evidence: &Evidence, plan: &Plan, report: &mut Report) {
-    let configuration = plan.document.root().child("configuration");
-    let topology = configuration.and_then(|it| it.child("fencing-topology"));
-    let exists = |id: &str| {
-        id == WATCHDOG
-            || plan.resources.iter().any(|rsc| &*rsc.def.id == id && rsc.is(RscFlags::FENCE_DEVICE))
-    };
-    for level in topology.into_iter().flat_map(NodeRef::elements) {
-        let id = level.xml_id().unwrap_or_default();
-        let devices = level.attr("devices").unwrap_or_default().split(',').map(str::trim);
-        let missing: Vec<&str> = devices.filter(|it| !it.is_empty() && !exists(it)).collect();
-        if !missing.is_empty() {
-            report.warn(
-                "fencing-level",
-                id,
-                format!("The fencing level {id} names an unknown device: {}.", list(&missing)),
-                "Correct the level, or configure the device.",
-            );
-        }
-        if let Some(reason) = target_fault(evidence, plan, level).filter(|_| !plan.nodes.is_empty())
-        {
-            report.warn(
-                "fencing-level",
-                id,
-                format!("The fencing level {id} applies to no node: {reason}."),
-                "Correct its target, or remove it. A node without levels is fenced by any one \
-                 device.",
-            );
-        }
-    }
-}
-
-/// Why a fencing level applies to no node, or `None` if it applies to at least one.
-fn target_fault(evidence: &Evidence, plan: &Plan, level: NodeRef<'_>) -> Option<String> {
-    let mut names = plan.nodes.iter().map(|node| &*node.name);
-    if let Some(target) = level.attr("target") {
-        let is_known = names.any(|name| name.eq_ignore_ascii_case(target));
-        return (!is_known).then(|| format!("there is no node named {target}"));
-    }
-    if let Some(pattern) = level.attr("target-pattern") {
-        let is_known = names.any(|name| (evidence.matches)(pattern, name) == Some(true));
-        return (!is_known).then(|| format!("no name matches {pattern}"));
-    }
-    let (name, value) = level.attr("target-attribute").zip(level.attr("target-value"))?;
-    // The fencer reads no transient attributes.
-    let nodes = plan.document.root().child("configuration")?.child("nodes")?;
-    let is_known = nodes
-        .descendants()
-        .any(|it| it.attr("name") == Some(name) && it.attr("value") == Some(value));
-    (!is_known).then(|| format!("none has the permanent attribute {name} with that value"))
 }
 
 /// Reports the pairs of nodes that would fence each other with the same delay after a split.
@@ -242,7 +190,7 @@ impl<'a> Fencers<'a> {
             };
             Some((&*node.name, job.run(&Cancel::new(&|| false)).ok()?))
         });
-        Self { evidence, by_node: by_node.collect(), failed }
+        Self { evidence, plan, by_node: by_node.collect(), failed }
     }
 
     /// The devices whose configuration says that they fence `target`, as other nodes read them.
@@ -287,8 +235,9 @@ impl<'a> Fencers<'a> {
         let levels = configured.levels_for(target, self.evidence.matches);
         let works = |trusts_agents: bool| {
             let usable = devices.iter().filter(|candidate| trusts_agents || !candidate.needs_agent);
-            let mut ids: Vec<&str> =
-                usable.map(|candidate| clone_strip(&candidate.device.id)).collect();
+            let mut ids: Vec<&str> = usable
+                .map(|candidate| levels::device_name(self.plan, &candidate.device.id))
+                .collect();
             ids.extend((has_watchdog && !lacks_sbd).then_some(WATCHDOG));
             let fences = |id: &str| {
                 !devices

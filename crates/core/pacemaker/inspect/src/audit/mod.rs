@@ -12,6 +12,7 @@ mod failures;
 mod fencing;
 mod files;
 mod history;
+mod levels;
 mod migration;
 mod nodes;
 mod operations;
