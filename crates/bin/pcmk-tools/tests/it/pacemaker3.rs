@@ -25,6 +25,42 @@ fn a_resource_in_legacy_syntax_can_be_changed_and_deleted() {
     assert!(did.code == Some(0) && !did.files["cib.xml"].contains("master"), "{did:?}");
 }
 
+/// [SCHED-148]
+#[test]
+fn a_ban_with_a_lifetime_keeps_its_effect_in_schema_4() {
+    let node = "<expression id='n' attribute='#uname' operation='eq' value='n1'/>";
+    let rule = format!("><rule id='own' score='-INFINITY'>{node}</rule>");
+    for (ban, year, starts) in [
+        ("node='n1' score='-INFINITY'>", 2999, false),
+        ("node='n1' score='-INFINITY'>", 2001, true),
+        ("node='n1' score='-INFINITY' role='Promoted'>", 2999, true),
+        (&rule, 2999, false),
+    ] {
+        let constraints = format!(
+            "<constraints><rsc_location id='ban' rsc='m' {ban}<lifetime><rule id='r' score='1'>\
+             <date_expression id='e' operation='lt' end='{year}-01-01'/></rule></lifetime>\
+             </rsc_location></constraints>"
+        );
+        let options = r#"<nvpair id="o" name="stonith-enabled" value="false"/>"#;
+        let place = place(&cib("3.20.0", options).replace("<constraints/>", &constraints));
+        for upgrade in ["crm_verify -x cib.xml", "cibadmin --upgrade --force"] {
+            let did = run(&place, upgrade, "");
+            assert!(did.code == Some(0) && did.err.contains("Pacemaker 3 ignores"), "{did:?}");
+            let did = run(&place, "crm_simulate -x cib.xml -u n1 -q true -R", "");
+            assert_eq!(did.out.contains("* Start "), starts, "{ban} {year}: {did:?}");
+        }
+    }
+}
+
+#[test]
+fn an_upgrade_warns_of_an_acl_that_it_makes_ineffective() {
+    let acls = "<acls><acl_role id='r'><acl_permission id='hide' kind='deny' object-type='master'/>\
+                </acl_role></acls></configuration>";
+    let place = place(&cib("3.20.0", "").replace("</configuration>", acls));
+    let did = run(&place, "cibadmin --upgrade --force", "");
+    assert!(did.code == Some(0) && did.err.contains("acl_permission hide"), "{did:?}");
+}
+
 #[test]
 fn a_new_option_name_draws_a_warning_until_it_takes_effect() {
     for (feature_set, is_ignored) in [("3.19.6", true), ("3.20.0", true), ("3.20.5", false)] {

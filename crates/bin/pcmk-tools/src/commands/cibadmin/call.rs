@@ -47,11 +47,13 @@ pub(super) fn execute(
         user: user.filter(|_| !shows_access),
         ..Call::new(operation)
     };
-    let lists_changes =
-        operation == Operation::Upgrade && modifiers.call_options.contains(CallOptions::VERBOSE);
-    let preview = if lists_changes { upgrade_copy(&mut cib, call) } else { None };
+    let preview = if operation == Operation::Upgrade { upgrade_copy(&mut cib, call) } else { None };
     let reply = cib.call(call);
-    if let Some(Ok(report)) = preview.filter(|_| reply.code.0 >= 0) {
+    // The conversion to schema 4.0 changes behaviour, so its notes do not need `--verbose`.
+    if let Some(Ok(report)) = preview.filter(|_| reply.code.0 >= 0)
+        && (modifiers.call_options.contains(CallOptions::VERBOSE)
+            || report.to == Some(schema::Version::V4_0))
+    {
         for note in &report.notes {
             output.error(&format!("cibadmin: {note}"));
         }

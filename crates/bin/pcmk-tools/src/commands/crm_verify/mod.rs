@@ -216,6 +216,11 @@ fn upgrade(cib: &mut Document, printer: &mut FindingPrinter<'_>) -> bool {
     }
     let newest = schemas::newest_for(cib.root());
     let upgraded = schema::upgrade(cib, newest);
+    if let Some(report) = upgraded.as_ref().ok().filter(|it| it.to == Some(Version::V4_0)) {
+        let reports = sched_model::report::Reports::default();
+        report.notes.iter().for_each(|note| reports.tolerated_warning("main", note.clone()));
+        printer.reports(&reports);
+    }
     let to = match &upgraded {
         Ok(upgraded) => upgraded.to,
         Err(_) => cib.root().attr("validate-with").and_then(Version::from_name),

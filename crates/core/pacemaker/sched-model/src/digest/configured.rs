@@ -88,6 +88,21 @@ impl Cluster {
         [Some(all), Some(secure), restart].map(|selected| selected.map(with_digest))
     }
 
+    /// The parameters that are configured in an operation itself, such as `trace_ra`.
+    pub fn own_parameters(
+        &self,
+        rsc: RscIdx,
+        (task, interval_ms): (&Task, u32),
+        node: NodeIdx,
+    ) -> Attrs {
+        let mut own = Attrs::new();
+        if let Some(config) = self[rsc].def.op(task, interval_ms, true) {
+            let context = RuleContext { node: Some(&self[node].attrs), ..self.rule_context() };
+            config.params.fill(&mut own, &context);
+        }
+        own
+    }
+
     /// The input of an operation's `op-digest`, and the initial value of the comparison. That value
     /// is `Restart` if a non-recurring operation has parameters of its own, because a reload cannot
     /// apply those.
@@ -107,11 +122,7 @@ impl Cluster {
         add_all(&mut all, &params);
         let def = Arc::clone(&self[rsc].def);
         let config = def.op(task, interval_ms, true);
-        let mut own = Attrs::new();
-        if let Some(config) = config {
-            let context = RuleContext { node: Some(&self[node].attrs), ..self.rule_context() };
-            config.params.fill(&mut own, &context);
-        }
+        let own = self.own_parameters(rsc, (task, interval_ms), node);
         let comparison = if interval_ms == 0 && !own.is_empty() {
             DigestComparison::Restart
         } else {

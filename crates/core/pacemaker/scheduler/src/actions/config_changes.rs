@@ -13,7 +13,9 @@ use sched_model::cluster::ParamCheck;
 use sched_model::digest::{DigestComparison, OpDigests};
 use sched_model::failcount::FailCountOptions;
 use sched_model::history::{EntryId, RscHistory};
-use sched_model::{ActionFlags, Cluster, NodeIdx, OrderingFlags, ResourceKind, RscFlags, RscIdx};
+use sched_model::{
+    ActionFlags, Cluster, NodeIdx, OrderingFlags, ResourceKind, Role, RscFlags, RscIdx,
+};
 
 use super::primitive::schedule_cleanup;
 use super::recurring::cancel_action;
@@ -300,7 +302,7 @@ impl ConfigChecker<'_> {
             DigestComparison::Unknown | DigestComparison::Mismatch => {
                 if interval_ms > 0 {
                     self.reschedule(rsc, task, interval_ms, node);
-                } else if self.is_reloadable(id) {
+                } else if self.is_reloadable(id) && !self.needs_restart_after_reload(rsc, node) {
                     let reason = "Device parameters changed (reload)";
                     self.cluster.trigger_unfencing(Some(rsc), Some(node), reason, None);
                     self.schedule_reload(rsc, node);
@@ -318,6 +320,15 @@ impl ConfigChecker<'_> {
         let entry = &self.cluster.histories[id];
         let is_failed_demotion = entry.task == Some(Task::Demote) && entry.rc != Some(0);
         entry.restart_digest().is_some() && !is_failed_demotion
+    }
+
+    /// [SCHED-149] A reload is recorded as a start or promotion, but lacks that operation's own
+    /// parameters. If it has some, a later transition would restart the resource after all.
+    fn needs_restart_after_reload(&self, rsc: RscIdx, node: NodeIdx) -> bool {
+        let resource = &self.cluster[rsc];
+        let task = if resource.role == Role::Promoted { Task::Promote } else { Task::Start };
+        self.cluster.verdict.is_planned
+            && !self.cluster.own_parameters(rsc, (&task, 0), node).is_empty()
     }
 
     /// Whether the input is sanitized and the digests differ only in private parameters. Such an

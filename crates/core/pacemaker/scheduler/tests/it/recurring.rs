@@ -78,3 +78,30 @@ pub(crate) const RULES: [fn(); 3] = [
     a_surplus_instance_gets_no_monitor,
     a_failure_on_a_remote_node_is_recovered_if_its_host_is_listed_after_it,
 ];
+
+/// [SCHED-149]
+#[test]
+fn a_resource_whose_start_has_its_own_parameters_is_not_reloaded_after_a_probe() {
+    let reloads = |start: &str, status| {
+        let inside = format!(
+            "<instance_attributes id='i'><nvpair id='p' name='fake' value='new'/></instance_attributes>\
+             <operations><op id='s' name='start' interval='0'>{start}</op></operations>"
+        );
+        let digests =
+            "op-force-restart=' state ' op-restart-digest='f2317cad3d54cec5d7d7aa7d0bf35cf8'";
+        let probe = crate::cluster::entry("web", "monitor", 0);
+        let small = crate::planned::without_probes(1)
+            .primitive("web", &[], &inside)
+            .history(0, probe.replace("interval=", &format!("{digests} interval=")))
+            .status(status);
+        let does = |task: &str| small.actions().iter().any(|it| it.starts_with(task));
+        assert_ne!(does("web_reload"), does("web_stop"), "{:?}", small.actions());
+        does("web_reload")
+    };
+    let trace = "<instance_attributes id='t'><nvpair id='r' name='trace_ra' value='1'/></instance_attributes>";
+    let planned = crate::planned::PLANNED;
+    assert_eq!(
+        [reloads("", planned), reloads(trace, ""), reloads(trace, planned)],
+        [true, true, false]
+    );
+}

@@ -34,6 +34,27 @@ struct LocationOverrides<'a> {
     matched: Option<PatternMatch<'a>>,
 }
 
+/// The element with the score of a location's top-level rule, and the role that the rule applies to.
+///
+/// [SCHED-148] The conversion to schema 4.0 wraps a constraint's own rule and its lifetime in a rule
+/// that has neither.
+fn score_holder(rule: NodeRef<'_>) -> (NodeRef<'_>, Option<&str>) {
+    let is_generated = |rule: NodeRef<'_>, suffix: &str| {
+        rule.xml_id()
+            .is_some_and(|id| id.starts_with("pcmk__3_10_upgrade-") && id.ends_with(suffix))
+    };
+    let is_wrapper = is_generated(rule, "-lifetime-and-rule")
+        && ["score", "score-attribute"].iter().all(|name| rule.attr(name).is_none());
+    let own = rule.child("rule").filter(|_| is_wrapper);
+    match own.and_then(|own| resolve_id_ref(rule.document(), own)) {
+        Some(own) if is_generated(own, "-node-score-rule") => {
+            (own, rule.parent().and_then(|location| location.attr("role")))
+        }
+        Some(own) => (own, own.attr("role")),
+        None => (rule, rule.attr("role")),
+    }
+}
+
 /// Parses a role, or returns `None` if it is invalid. `Started` and `Unpromoted` restrict nothing.
 fn location_role(word: Option<&str>) -> Option<Role> {
     let Some(word) = word else { return Some(Role::Unknown) };
@@ -205,14 +226,15 @@ impl ConstraintUnpacker<'_> {
             self.cluster.reports.config_error(LOG_FUNCTION, text);
             return false;
         };
-        let Some(role) = self.location_role(rule.attr("role")) else {
-            let word = rule.attr("role").unwrap_or_default();
+        let (scored, role) = score_holder(rule);
+        let Some(role) = self.location_role(role) else {
+            let word = role.unwrap_or_default();
             let text = format!("Ignoring rule {id}: Invalid role '{word}'");
             self.cluster.reports.config_error(LOG_FUNCTION, text);
             return false;
         };
         let is_strict = self.cluster.feature_set.ignores_invalid_input();
-        if is_strict && let Err(defect) = self.validate_rule(rule) {
+        if is_strict && let Err(defect) = self.validate_rule(rule, scored) {
             let text = format!("Ignoring location constraint rule {id} because {defect}");
             self.cluster.reports.config_error(LOG_FUNCTION, text);
             return false;
@@ -227,8 +249,8 @@ impl ConstraintUnpacker<'_> {
             );
             self.cluster.reports.tolerated_warning(LOG_FUNCTION, text);
         }
-        let by_attribute = rule.attr("score").is_none();
-        let score = rule.attr("score").or_else(|| rule.attr("score-attribute"));
+        let by_attribute = scored.attr("score").is_none();
+        let score = scored.attr("score").or_else(|| scored.attr("score-attribute"));
         if score.is_none() {
             let text = format!("Rule {id}: no score specified (assuming 0)");
             self.cluster.reports.config_warning("get_node_score", text);
@@ -262,14 +284,14 @@ impl ConstraintUnpacker<'_> {
     }
 
     /// Finds the errors for which Pacemaker 3 ignores the top-level rule of a location.
-    fn validate_rule(&self, rule: NodeRef<'_>) -> Result<(), RuleError> {
+    fn validate_rule(&self, rule: NodeRef<'_>, scored: NodeRef<'_>) -> Result<(), RuleError> {
         let is_operator =
             |word: &&str| ["and", "or"].iter().any(|it| word.eq_ignore_ascii_case(it));
         if let Some(word) = rule.attr("boolean-op").filter(|word| !is_operator(word)) {
             return Err(RuleError::InvalidBooleanOp { value: word.to_owned() });
         }
-        match rule.attr("score") {
-            _ if rule.attr("score-attribute").is_some() => Ok(()),
+        match scored.attr("score") {
+            _ if scored.attr("score-attribute").is_some() => Ok(()),
             None => Err(RuleError::MissingScore),
             Some(word) if parse_score_with(word, &self.cluster.options.health_scores).is_some() => {
                 Ok(())

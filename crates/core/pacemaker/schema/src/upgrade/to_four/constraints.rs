@@ -18,7 +18,7 @@ pub(super) fn convert(cib: &mut Tree, ping_nodes: &[String], notes: &mut Vec<Str
     let mut holder = holder_of_referenced_rules(cib);
     cib.visit(&mut |element| match element.name() {
         "constraints" => element.children.extend(holder.take()),
-        "rsc_location" => merge_lifetime(element),
+        "rsc_location" => merge_lifetime(element, notes),
         "acl_permission" => retarget_permission(element, &replacements),
         _ if loses_lifetime(element) => {
             notes.push(format!("constraint {}: dropping its lifetime", element.id()));
@@ -73,8 +73,12 @@ fn ban_everything(node: &str) -> Tree {
 }
 
 /// Replaces a location's lifetime and its own rule with one rule that requires both to pass.
-fn merge_lifetime(location: &mut Tree) {
+fn merge_lifetime(location: &mut Tree, notes: &mut Vec<String>) {
     let Some(lifetime) = location.children_named("lifetime").next() else { return };
+    notes.push(format!(
+        "constraint {}: its lifetime becomes a rule without a score, which Pacemaker 3 ignores",
+        location.id()
+    ));
     let id = format!("{PREFIX}{}", location.id());
     let combine = |operator: &str, rules: Vec<Tree>| {
         let id = format!("{id}-lifetime-{operator}-rule");

@@ -38,7 +38,16 @@ fn rename_legacy(element: &mut Tree, notes: &mut Vec<String>) {
     if element.is("master") {
         resources::make_promotable_clone(element);
     } else if element.is("date_spec") && element.remove_attr("moon") {
-        notes.push(format!("date_spec {}: dropping moon, which is not supported", element.id()));
+        notes.push(format!(
+            "date_spec {}: dropping moon, so it now matches in every phase",
+            element.id()
+        ));
+    } else if element.is("acl_permission") && selects_legacy_name(element) {
+        notes.push(format!(
+            "acl_permission {}: it selects a name with 'master', which is converted, so it may no \
+             longer match",
+            element.id()
+        ));
     }
     element.children.retain(|child| {
         let index = child.attr("index").and_then(|index| index.trim().parse::<f64>().ok());
@@ -48,6 +57,11 @@ fn rename_legacy(element: &mut Tree, notes: &mut Vec<String>) {
         }
         !is_too_high
     });
+}
+
+fn selects_legacy_name(permission: &Tree) -> bool {
+    let mut selectors = ["object-type", "xpath"].into_iter().filter_map(|it| permission.attr(it));
+    selectors.any(|it| it.contains("master"))
 }
 
 /// Makes each ping node a member, and returns their names.
