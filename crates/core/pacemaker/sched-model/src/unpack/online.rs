@@ -82,9 +82,11 @@ impl Cluster {
         }
         let join = state.attr("join");
         let expected_down = state.attr("expected").is_none_or(|expected| expected == "down");
+        // [SCHED-150] A request to fence a lost node is no evidence that it was fenced.
+        let is_lost = member == 0 && !expected_down && self.verdict.is_planned_or_observed();
         if join == Some("banned") {
             self.fence_node(node, "peer failed Pacemaker membership criteria", false);
-        } else if self.termination_requested(node) {
+        } else if self.termination_requested(node) && !is_lost {
             if member <= 0 && online <= 0 && join == Some("down") {
                 self.log_membership(node, "was fenced as requested");
                 return false;

@@ -26,6 +26,26 @@ fn a_lost_node_is_fenced_before_its_resources_start_elsewhere() {
     assert_eq!(plan.changes().last().map(|change| change.kind.as_str()), Some("Move"));
 }
 
+/// [SCHED-150]
+#[test]
+fn a_request_to_fence_a_lost_node_does_not_replace_its_fencing() {
+    const FENCED: &str = r#"in_ccm="false" crmd="offline" join="down" expected="down""#;
+    let fences = |state, status| {
+        let small = TestCluster::of(2)
+            .fencing()
+            .resource(r#"<primitive id="fence" class="stonith" type="fence_nothing"/>"#)
+            .state(1, state)
+            .attribute(1, "terminate", "true")
+            .status(status);
+        graph_actions(&small.plan()).contains(&"stonith-two-reboot two".to_owned())
+    };
+    let planned = crate::planned::PLANNED;
+    assert_eq!(
+        [fences(LOST, planned), fences(FENCED, planned), fences(LOST, "")],
+        [true, false, false]
+    );
+}
+
 #[test]
 fn a_node_that_leaves_is_emptied_first() {
     let small = TestCluster::of(2)
