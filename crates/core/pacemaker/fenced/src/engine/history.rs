@@ -138,12 +138,13 @@ impl Engine {
         true
     }
 
-    /// Removes the completed operations of one target, or of all targets.
+    /// Removes the completed operations of one target, or of all targets. One whose client is still
+    /// waiting for the result stays.
     fn clean_up_history(&mut self, target: Option<&str>) {
         let matches_target =
             |operation: &Operation| target.is_none_or(|target| operation.has_target(target));
         self.operations
-            .retain(|_, operation| !operation.state.is_complete() || !matches_target(operation));
+            .retain(|_, operation| !operation.is_expendable() || !matches_target(operation));
         self.notify_history();
     }
 

@@ -96,6 +96,24 @@ fn a_peer_that_has_left_since_its_reply_is_not_asked() {
     assert_eq!(is_asked(&["n1"]), (false, true));
 }
 
+#[test]
+fn a_cleanup_of_the_history_keeps_a_result_that_is_not_yet_reported() {
+    let mut bench = Bench::new();
+    bench.register("f", "fence_x", "");
+    let id = bench.begin_fencing("n3");
+    while !bench.engine.operations[&id].state.is_complete() {
+        let output = bench.engine.poll_output().expect("the operation proceeds");
+        bench.perform(output);
+    }
+    assert!(bench.reply.is_none());
+    let cleanup = Message::parse(b"<history st_target='n3'/>").expect("XML");
+    bench.engine.on_history_request(bench.now, Some("n1"), &cleanup, options::CLEANUP);
+    while let Some(output) = bench.engine.poll_output() {
+        bench.perform(output);
+    }
+    assert!(bench.reply.expect("a result").is_ok());
+}
+
 /// [FENCE-29]
 #[test]
 fn a_running_agent_does_not_cover_a_request_made_after_its_target_returned() {
