@@ -89,11 +89,12 @@ impl LineageTracker {
         (source, target): (u64, u64),
         nodes: &Nodes,
     ) {
-        let is_controller =
-            matches!(notification.attr("cib_clientname"), Some("crmd" | "pacemaker-controld"));
+        // Pacemaker 2.1.5 names no client, and a sync between CIB managers names the sending node.
+        let client = notification.attr("cib_clientname").filter(|it| nodes.id_of(it).is_none());
+        let is_controller = matches!(client, Some("crmd" | "pacemaker-controld"));
         let is_sync = is_controller && notification.attr("cib_op") == Some("cib_replace");
-        if is_sync || target < source {
-            // The configuration is another node's, or `admin_epoch` was raised.
+        if client.is_none() || is_sync || target < source {
+            // The configuration may be another node's, or `admin_epoch` was raised.
             self.lineage = Lineage::default();
         } else if self.isolation == Isolation::Confirmed {
             self.lineage.base.get_or_insert(source);

@@ -136,7 +136,11 @@ impl Controller {
     }
 
     fn remove_voter(&mut self, name: &str) {
-        self.round.on_node_left(name);
+        if self.round.on_node_left(name).is_some_and(|query| self.cib.cancel(query)) {
+            // [CTRL-82] Another node of its partition can raise its epoch.
+            let restart = self.dc_join().repeat_round();
+            self.restart_round_if(restart.as_ref());
+        }
         self.election.remove_voter(&self.fsm, name);
     }
 

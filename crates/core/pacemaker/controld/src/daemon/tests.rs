@@ -7,6 +7,7 @@ mod graphs;
 mod hostile;
 mod kit;
 mod level;
+mod messages;
 mod missed_failures;
 mod partition;
 mod partition_changes;

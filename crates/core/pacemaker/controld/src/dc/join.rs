@@ -68,10 +68,10 @@ pub(crate) struct JoinRound {
 
 impl JoinRound {
     /// Readmits a node whose CIB could not be synchronized, because it has left the cluster.
-    pub(crate) fn on_node_left(&mut self, name: &str) {
+    /// If the node was asked to raise its epoch, returns the call ID of the query that follows that.
+    pub(crate) fn on_node_left(&mut self, name: &str) -> Option<i32> {
         self.admission.clear_failed_sync(name);
-        // Another node of its partition can be asked to raise its epoch.
-        self.conflict.take_if(|conflict| conflict.quorate == name);
+        self.conflict.take_if(|conflict| conflict.quorate == name).map(|conflict| conflict.query)
     }
 
     /// Raises the signal for the next phase if no node is outstanding, or for new offers if the

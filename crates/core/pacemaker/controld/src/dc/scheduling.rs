@@ -5,8 +5,7 @@ use std::time::Duration;
 use cib::Operation;
 use cib_status::NodeState;
 use ha_xml::{Document, Form, NodeRef};
-use messaging::cluster::ConfiguredNode;
-use messaging::cluster::MembershipState;
+use messaging::cluster::{ConfiguredNode, MembershipState};
 use planner::Planner;
 use sansio::edge::{Level, Output, PersistId};
 use sansio::{Mono, Now, mutant};
@@ -22,7 +21,7 @@ use crate::links::cib::{CibLink, CibReply, CibRequest, Purpose};
 use crate::links::scheduler::{SchedulerEvent, SchedulerLink};
 use crate::message::{CrmMessage, Header, system};
 use crate::nodes::Nodes;
-use crate::nodes::status::write_down;
+use crate::nodes::status::{delete_attributes, write_down};
 use crate::options::Options;
 use crate::remote::status::remote_nodes_in;
 use crate::runtime::{Exit, Runtime, Timer};
@@ -176,10 +175,15 @@ impl Scheduler<'_> {
             let is_back = self.nodes.iter().any(|peer| {
                 peer.name.as_deref() == Some(name) && peer.state == Some(MembershipState::Member)
             });
-            if is_down && !is_back && state.attributes(|it| it == "terminate").next().is_some() {
-                let text = format!("Discarding the request to fence {name}, which is already down");
+            let is_requested = state.attributes(|it| it == "terminate").next().is_some();
+            if is_requested && is_down && !is_back && !self.fencing.has_failed(name) {
+                let text = format!(
+                    "Discarding the request to fence {name}: it is not a member, and has stopped Pacemaker"
+                );
                 self.rt.log(Level::Notice, text);
                 self.attrd.set(self.rt, name, "terminate", None);
+                // The attribute manager does not delete a pair that another client has written.
+                delete_attributes(self.rt, self.cib, name, Some("terminate"));
             }
         }
     }

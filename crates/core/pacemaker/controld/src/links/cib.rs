@@ -138,6 +138,11 @@ impl CibLink {
         self.pending.values().any(|call| call.purpose == *purpose)
     }
 
+    /// Stops waiting for the reply to a call. Returns whether it was pending.
+    pub(crate) fn cancel(&mut self, call: i32) -> bool {
+        self.pending.remove(&call).is_some()
+    }
+
     /// Scales the timeout of later requests.
     pub(crate) fn set_active_nodes(&mut self, count: usize) {
         self.active_nodes = u32::try_from(count).unwrap_or(u32::MAX);

@@ -16,6 +16,7 @@ use sansio::edge::{ChildEvent, Conn, Credentials, Input, Output};
 use sansio::{Core, Mono, NoJob, Now, Wall};
 
 pub(super) use super::graphs::{action, fence, of_clone, plan, start};
+pub(super) use super::messages::{join_confirm, join_request, message};
 use crate::dc::transition::Abort;
 use crate::fsm::{Signal, State};
 use crate::links::cib::CibReply;
@@ -85,6 +86,7 @@ pub(super) struct Kit {
     /// The return codes of the next CIB syncs. Later ones succeed.
     pub(super) syncs: VecDeque<i32>,
     held: Vec<(Conn, String)>,
+    pub(super) ignores_remote_queries: bool,
     /// A service that cannot be reached.
     pub(super) absent: &'static str,
     /// The scheduler does not answer.
@@ -173,6 +175,7 @@ impl Kit {
             ignores_subscriptions: false,
             syncs: VecDeque::new(),
             held: Vec::new(),
+            ignores_remote_queries: false,
             absent: "",
             scheduler_hangs: false,
             sends_deltas: false,
@@ -471,6 +474,7 @@ impl Kit {
                 "register" => self.respond(conn, id, "<reg cib_clientid=\"me\"/>"),
                 "cib_notify" if self.ignores_subscriptions => {}
                 "cib_notify" => self.respond(conn, id, "<ack status=\"0\"/>"),
+                "cib_query" if self.ignores_remote_queries && text.contains("cib_host") => {}
                 "cib_query" => self.answer_cib(conn, text),
                 _ if self.cib_hangs => self.held.push((conn, text.to_owned())),
                 _ => self.answer_cib(conn, text),
@@ -568,33 +572,4 @@ impl Kit {
             _ => {}
         }
     }
-}
-
-/// A request from a peer.
-pub(super) fn message(task: &str, head: &str, data: &str) -> String {
-    let text = format!(
-        "<create_request_adv t=\"crmd\" version=\"3.19.6\" subt=\"request\" reference=\"r\" \
-         crm_task=\"{task}\" {head}><crm_xml>{data}</crm_xml></create_request_adv>"
-    );
-    Document::parse(text.as_bytes()).expect("it is XML");
-    text
-}
-
-/// The reply to an offer. `version` is the CIB's version, starting with the value of `admin_epoch`.
-pub(super) fn join_request(join: &str, version: &str) -> String {
-    let tuple =
-        format!("<generation_tuple admin_epoch=\"{version}\" validate-with=\"pacemaker-3.9\"/>");
-    let head = format!(
-        "crm_sys_to=\"dc\" crm_sys_from=\"crmd\" join_id=\"{join}\" crm_feature_set=\"3.19.6\""
-    );
-    message("join_request", &head, &tuple)
-}
-
-pub(super) fn join_confirm(node: u32, join: &str) -> String {
-    let state = format!(
-        "<node_state id=\"{node}\" uname=\"n{node}\"><lrm id=\"{node}\"><lrm_resources/></lrm>\
-         </node_state>"
-    );
-    let head = format!("crm_sys_to=\"dc\" crm_sys_from=\"crmd\" join_id=\"{join}\"");
-    message("join_confirm", &head, &state)
 }

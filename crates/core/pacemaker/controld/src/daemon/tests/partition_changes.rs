@@ -1,6 +1,7 @@
 //! [CTRL-82] Which CIB a join selects after both partitions have changed the configuration.
 
 use super::kit::{Kit, join_request, message};
+use crate::links::cib::Purpose;
 
 /// A node's `epoch`, `num_updates` and `update-origin`, and whether it has kept quorum.
 type Report = (u32, u32, &'static str, bool);
@@ -13,7 +14,10 @@ fn requests(rounds: &[[Report; 2]]) -> Vec<String> {
 
 /// `inquorate` has further XML attributes for the request of a node that has not kept quorum.
 fn requests_with(inquorate: &str, rounds: &[[Report; 2]]) -> Vec<String> {
-    let mut kit = Kit::new();
+    requests_of(&mut Kit::new(), inquorate, rounds)
+}
+
+fn requests_of(kit: &mut Kit, inquorate: &str, rounds: &[[Report; 2]]) -> Vec<String> {
     kit.silent.extend([2, 3]);
     kit.win_election();
     for reports in rounds {
@@ -85,6 +89,25 @@ fn more_changes_without_quorum_win_only_if_the_quorate_partition_has_made_none()
     );
 }
 
+#[test]
+fn a_dc_without_quorum_raises_no_epoch() {
+    let mut kit = Kit::new();
+    kit.core.nodes.set_quorate(false);
+    let rounds = [[(75, 1, "n2", true), MINORITY]];
+    let requests = requests_of(&mut kit, "inquorate_since_epoch='74'", &rounds);
+    assert_eq!(requests, ["warning", "cib_sync n3"]);
+}
+
+#[test]
+fn the_dc_stops_waiting_for_a_raise_on_a_node_that_has_left() {
+    let mut kit = Kit::new();
+    kit.ignores_remote_queries = true;
+    assert_eq!(requests_of(&mut kit, "", &[[(80, 1, "n2", true), MINORITY]]), ["81 n2"]);
+    let round = kit.core.round.id();
+    kit.exit_controller(2);
+    assert!(!kit.core.cib.is_pending(&Purpose::RaisedEpoch) && kit.core.round.id() > round);
+}
+
 /// What happens to a controller.
 #[derive(Clone, Copy, Debug)]
 enum Step {
@@ -142,6 +165,8 @@ fn a_node_reports_only_what_is_certain_about_its_changes() {
         (&[Change(EDIT, 6, 7), LOST, Change(EDIT, 7, 8), Change(SYNC, 8, 8)], [None, None]),
         (&[LOST, Change(SYNC, 7, 20), Change(EDIT, 20, 21)], [Some(20), None]),
         (&[Change(EDIT, 7, 8), Change(EDIT, 8, 1)], [None, None]),
+        (&[LOST, Change("cib_op='cib_replace'", 7, 9)], [None, None]),
+        (&[LOST, Change("cib_op='cib_replace' cib_clientname='n2'", 7, 9)], [None, None]),
     ] {
         assert_eq!(epochs_after(Kit::member(), steps), expected, "{steps:?}");
     }

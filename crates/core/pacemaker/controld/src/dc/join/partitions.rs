@@ -54,6 +54,8 @@ impl Report {
 pub(super) struct Conflict {
     pub(super) quorate: String,
     inquorate: String,
+    /// The call ID of the query that shows when the epoch is raised.
+    pub(super) query: i32,
 }
 
 /// The reports of this round, by node name. Upstream's nodes send none.
@@ -119,7 +121,9 @@ impl DcJoin<'_> {
     pub(super) fn prefer_quorate_changes(&mut self, best: &str) -> bool {
         let partitions = &self.round.partitions;
         let rival = partitions.rival_of(best, self.nodes);
-        let Some(host) = rival.filter(|_| self.round.conflict.is_none()) else { return false };
+        // An epoch that was raised without quorum could later outweigh the quorate partition's.
+        let may_raise = self.round.conflict.is_none() && self.nodes.is_quorate();
+        let Some(host) = rival.filter(|_| may_raise) else { return false };
         let epoch = partitions.0[best].epoch.saturating_add(1).to_string();
         self.rt.log(
             Level::Info,
@@ -130,9 +134,10 @@ impl DcJoin<'_> {
         let update = CibRequest { host: Some(host), ..CibRequest::modify("cib", &root) };
         self.cib.send_without_reply(self.rt, update);
         let query = CibRequest { host: Some(host), ..CibRequest::new(Operation::Query) };
-        self.cib.send(self.rt, query.with(CallOptions::NO_CHILDREN), Purpose::RaisedEpoch);
+        let query =
+            self.cib.send(self.rt, query.with(CallOptions::NO_CHILDREN), Purpose::RaisedEpoch);
         self.round.conflict =
-            Some(Conflict { quorate: host.to_owned(), inquorate: best.to_owned() });
+            Some(Conflict { quorate: host.to_owned(), inquorate: best.to_owned(), query });
         true
     }
 
@@ -170,6 +175,11 @@ impl DcJoin<'_> {
             self.rt
                 .log(Level::Warning, format!("{} failed: {}", Purpose::RaisedEpoch, reply.error()));
         }
+        self.repeat_round()
+    }
+
+    /// Asks for another round, unless the join has ended.
+    pub(crate) fn repeat_round(&self) -> Option<RestartRound> {
         let is_joining = matches!(self.fsm.state(), State::Integration | State::Finalizing(_));
         is_joining.then_some(RestartRound)
     }
