@@ -4,7 +4,7 @@
 //! instances and tags.
 
 use pcmk_types::key::clone_strip;
-use sched_model::{Cluster, RscFlags, RscIdx};
+use sched_model::{Cluster, NodeIdx, Role, RscFlags, RscIdx};
 use status::{NameFilter, StatusFilter};
 
 /// When a name without an instance number, such as `web`, matches a clone instance, such as
@@ -71,4 +71,17 @@ fn tagged_resources(cluster: &Cluster, tag: &str) -> Vec<String> {
     let ids = cluster.tags.get(tag).into_iter().flatten();
     let resources = ids.filter_map(|id| find(cluster, id, BaseNameMatch::Always));
     resources.map(|rsc| cluster[rsc].display_id().to_owned()).collect()
+}
+
+/// The node of each promoted instance, or the host of each promoted replica. Returns `None` if the
+/// resource is not promotable.
+pub(crate) fn promoted_nodes(cluster: &Cluster, rsc: RscIdx) -> Option<Vec<Option<NodeIdx>>> {
+    let clone = cluster.bundled_resource(rsc).unwrap_or(rsc);
+    let instances = cluster[clone].children.iter().copied();
+    let promoted = instances.filter(|instance| cluster.state(*instance, true) == Role::Promoted);
+    let nodes = promoted.map(|instance| match cluster.current_node(instance) {
+        Some(node) if clone != rsc => cluster.current_node(cluster.current_guest_container(node)?),
+        node => node,
+    });
+    cluster[clone].is(RscFlags::PROMOTABLE).then(|| nodes.collect())
 }

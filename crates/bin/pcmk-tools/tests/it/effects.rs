@@ -48,6 +48,8 @@ fn the_utilization_of_a_clone_is_stored_in_its_primitive() {
     for id in ["k", "k1"] {
         warnings(&place, &format!("-r {id} --utilization -p cpu -v 2"));
         assert!(stored().contains("k1-utilization-cpu"), "{id}");
+        let query = words(&format!("-r {id} --utilization -g cpu"));
+        assert_eq!(place.run("crm_resource", &query, "").out, "2\n", "{id}");
         warnings(&place, &format!("-r {id} --utilization -d cpu"));
         assert_eq!(stored(), "", "{id}");
     }
@@ -79,6 +81,10 @@ fn a_move_that_the_cluster_will_not_execute_draws_a_warning() {
     assert_eq!(warnings(&live, "-r g2 --meta -d target-role"), "");
     assert_eq!(warnings(&live, "-r g --move -N n2 --force"), "");
     warnings(&live, "-r g --clear");
+    create(&live, "constraints", "<rsc_order id='after-h2' first='h2' then='g'/>");
+    assert!(warnings(&live, "-r g --move -N n2 --force").contains("g will not run on n2 now"));
+    assert_eq!(live.run("cibadmin", &words("-D -A //rsc_order"), "").code, Some(0));
+    assert_eq!(warnings(&live, "-r g --move -N n2 --force"), "");
     warnings(&live, "-r g1 --ban -N n2");
     assert!(warnings(&live, "-r g --move -N n2 --force").contains("g will not run on n2 now"));
 }

@@ -5,9 +5,9 @@ use sched_model::{Cluster, ResourceKind, RscIdx};
 use super::args::{Args, AttributeKind};
 use super::command::{ClusterCommand, Command};
 use super::error::UsageError;
-use super::location::promoted_nodes;
 use crate::arguments::ParsedArgs;
 use crate::cib_source::CibLocation;
+use crate::resources::promoted_nodes;
 
 /// Refuses a change that another command or a repeated option would replace, or that ignores
 /// `--xml-file`.

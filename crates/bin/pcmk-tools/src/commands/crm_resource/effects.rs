@@ -5,13 +5,16 @@
 use std::collections::BTreeSet;
 
 use ha_xml::NodeRef;
-use sched_model::{LocationKind, ResourceKind, Role, RscIdx};
+use nix::unistd::geteuid;
+use sched_model::{ResourceKind, Role, RscIdx};
 
 use super::args::AttributeKind;
 use super::session::{Session, next_plan};
 use crate::attributes::is_ruled_out_now;
+use crate::cib_source::acl_user;
 use crate::output::Output;
 use crate::resources::{BaseNameMatch, find};
+use crate::users;
 
 /// Warns of each primitive in `rsc` for which a new `target-role`, `is-managed` or `maintenance` is
 /// not in effect, because a rule does not apply or another value takes precedence.
@@ -83,16 +86,18 @@ pub(super) fn warn_if_not_moved(
     promoted: bool,
     output: &mut Output,
 ) {
-    // A file or shadow may have an outdated status, or none.
-    if !session.cib.is_live() || output.is_quiet() || session.reload().is_err() {
+    // A file or shadow may have an outdated status, and ACLs may hide anything.
+    let user = acl_user().or_else(|| users::name(geteuid())).unwrap_or_default();
+    let is_complete = session.cib.is_live() && users::is_privileged(&user);
+    if !is_complete || output.is_quiet() || session.reload().is_err() {
         return;
     }
     let plan = next_plan(&session.cluster);
     let Some(named) = find(&plan, name, BaseNameMatch::Anonymous) else { return };
     let top = plan.outermost(named);
     let is_on_host = |rsc: RscIdx| {
-        let nodes = plan.locations(rsc, LocationKind::Assigned);
-        nodes.iter().any(|node| *plan[*node].name == *host)
+        let mut nodes = plan.members(rsc).into_iter().filter_map(|it| plan.final_node(it));
+        nodes.any(|node| *plan[node].name == *host)
     };
     let is_moved = match plan[top].kind() {
         ResourceKind::Clone => plan[top].children.iter().any(|instance| {

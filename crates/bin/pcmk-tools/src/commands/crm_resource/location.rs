@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use ha_xml::{Document, EditError, NodeId, NodeRef};
 use pcmk_types::codes::ReturnCode;
 use pcmk_types::time::{Duration, Time, TimeFormat};
-use sched_model::{Cluster, NodeIdx, Role, RscFlags, RscIdx};
+use sched_model::{Cluster, NodeIdx, RscFlags, RscIdx};
 use schema::Version;
 
 use super::args::Args;
@@ -15,6 +15,7 @@ use super::error::{CommandError, EINVAL, UsageError};
 use super::session::{Session, ignore_missing, query_cib};
 use crate::cib_source::CibSource;
 use crate::output::Output;
+use crate::resources::promoted_nodes;
 
 const CONSTRAINTS: &str = "constraints";
 
@@ -111,19 +112,6 @@ fn ban_current(
     };
     let host = cluster[node].name.to_string();
     ban_from(session, args, (name, &host), args.promoted, output)
-}
-
-/// The node of each promoted instance, or the host of each promoted replica. Returns `None` if the
-/// resource is not promotable.
-pub(super) fn promoted_nodes(cluster: &Cluster, rsc: RscIdx) -> Option<Vec<Option<NodeIdx>>> {
-    let clone = cluster.bundled_resource(rsc).unwrap_or(rsc);
-    let instances = cluster[clone].children.iter().copied();
-    let promoted = instances.filter(|instance| cluster.state(*instance, true) == Role::Promoted);
-    let nodes = promoted.map(|instance| match cluster.current_node(instance) {
-        Some(node) if clone != rsc => cluster.current_node(cluster.current_guest_container(node)?),
-        node => node,
-    });
-    cluster[clone].is(RscFlags::PROMOTABLE).then(|| nodes.collect())
 }
 
 fn ban_from(

@@ -111,7 +111,15 @@ pub(super) fn get_parameter(
         AttributeKind::Element => cluster[rsc].def.attr(name).map(str::to_owned),
         AttributeKind::Utilization => {
             let mut all = sched_model::attributes::Attrs::new();
-            cluster[rsc].def.utilization.fill(&mut all, &cluster.rule_context());
+            // A clone has no utilization of its own.
+            let instance = cluster[rsc]
+                .children
+                .first()
+                .filter(|_| cluster[rsc].kind() == ResourceKind::Clone);
+            cluster[*instance.unwrap_or(&rsc)]
+                .def
+                .utilization
+                .fill(&mut all, &cluster.rule_context());
             sched_model::attributes::get_attr(&all, name).map(str::to_owned)
         }
     };
