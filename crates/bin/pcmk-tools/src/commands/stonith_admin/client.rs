@@ -19,6 +19,7 @@ use crate::errno::{ECOMM, EINVAL, ENOMSG, ENOTCONN, EPROTO, ETIME};
 const CHANGE_TIMEOUT_S: i64 = 0;
 /// How long the client waits for a reply beyond the request's own timeout.
 const REPLY_MARGIN: Duration = Duration::from_secs(60);
+const MAX_LEVEL: i32 = 9;
 /// How often to try to connect to a fencer that is starting.
 const MAX_CONNECT_ATTEMPTS: u32 = 10;
 const RETRY_DELAY: Duration = Duration::from_secs(2);
@@ -178,7 +179,11 @@ impl Client {
             Some(devices) => Command::AddLevel { target, index, devices },
             None => Command::RemoveLevel { target, index },
         };
-        self.call_with_reason(command, flags::SELF_FENCING, CHANGE_TIMEOUT_S).map(drop)
+        let result =
+            self.call_with_reason(command, flags::SELF_FENCING, CHANGE_TIMEOUT_S).map(drop);
+        // Upstream refuses an invalid index too, and scripts may match its message.
+        let is_valid = (i32::from(devices.is_some())..=MAX_LEVEL).contains(&index);
+        result.map_err(|error| if is_valid { error } else { error.code.into() })
     }
 
     /// The registered devices that can fence `target`, or all of them.
