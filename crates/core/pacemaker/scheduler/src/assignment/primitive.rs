@@ -212,8 +212,19 @@ impl Assigner<'_> {
         let mut holds = self.cluster.verdict.holds.iter();
         let is_withdrawn = self.cluster[node].standby
             || self.cluster[node].maintenance
+            || self.is_blocked_guest(node)
             || holds.any(|hold| hold.covers(&Task::Connect, &self.cluster[node].name));
         self.cluster.is_guest(node) && !(self.cluster.verdict.is_planned && is_withdrawn)
+    }
+
+    /// [SCHED-50] Whether a guest runs no resources, and cannot return before its blocked virtual
+    /// machine has been cleaned up. A bundle's primitive has no other node to run on.
+    fn is_blocked_guest(&self, node: NodeIdx) -> bool {
+        let is_blocked =
+            |vm: RscIdx| self.cluster[vm].is(RscFlags::BLOCKED) && !self.cluster.is_bundled(vm);
+        self.cluster[node].remote_requires_reset
+            && self.cluster[node].running.is_empty()
+            && self.cluster.guest_container(node).is_some_and(is_blocked)
     }
 
     /// Records the assignment of a resource and its children, and returns whether it has changed.
@@ -296,6 +307,9 @@ impl Assigner<'_> {
             (is_unreachable || !self.cluster[node].unseen) && self.cluster[node].running.is_empty();
         let is_connected = self.cluster[node].online && !self.cluster[node].remote_was_fenced;
         let is_exempt = is_connected || self.cluster.is_guest(node);
+        if self.cluster.verdict.is_planned && self.is_blocked_guest(node) {
+            return true;
+        }
         if !self.cluster.verdict.is_planned || !is_empty || is_exempt {
             return false;
         }

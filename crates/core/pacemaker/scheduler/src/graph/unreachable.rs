@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use pcmk_types::Task;
 use sansio::mutant;
 use sched_model::{ActionFlags, ActionIdx};
 
@@ -23,7 +24,7 @@ impl GraphBuilder<'_> {
         let mut dependents: BTreeMap<ActionIdx, Vec<ActionIdx>> = BTreeMap::new();
         edges().for_each(|(input, action)| dependents.entry(input).or_default().push(action));
         while let Some((input, idx)) = worklist.pop() {
-            let reason = format!("blocked {}", self.cluster.actions[input].key);
+            let reason = self.reason_for_missing(input);
             self.cluster.actions[idx]
                 .flags
                 .remove(ActionFlags::RUNNABLE | ActionFlags::ADDED_TO_GRAPH);
@@ -41,5 +42,15 @@ impl GraphBuilder<'_> {
         let (drafts, mut synapses): (Vec<_>, Vec<_>) = kept.unzip();
         synapses.iter_mut().zip(0..).for_each(|(synapse, id)| synapse.id = id);
         (self.drafts, self.graph.synapses) = (drafts, synapses);
+    }
+
+    /// A guest is fenced by the stop of its container, so the reason names that stop.
+    fn reason_for_missing(&self, input: ActionIdx) -> String {
+        let action = &self.cluster.actions[input];
+        let target = action.node.filter(|_| action.task == Task::Stonith);
+        match target.and_then(|node| self.cluster.guest_container(node)) {
+            Some(container) => format!("unrunnable {} stop", self.cluster[container].id),
+            None => format!("blocked {}", action.key),
+        }
     }
 }

@@ -178,3 +178,22 @@ fn a_migration_that_is_pending_on_a_lost_node_is_stopped_on_its_remote_target() 
     assert!(!has(&small, "vm_stop_0 far"), "upstream");
     assert!(has(&small.status(PLANNED), "vm_stop_0 far"));
 }
+
+/// [SCHED-50]
+#[test]
+fn a_resource_leaves_the_guest_of_a_blocked_machine_once_it_is_known_to_be_stopped() {
+    let stop = "<operations><op id='s' name='stop' interval='0' on-fail='block'/></operations>";
+    for (history, moves) in [(String::new(), true), (entry("app", "start", 0), false)] {
+        let small = with_fencing(without_probes(2))
+            .primitive("vm", &[("remote-node", "guest")], stop)
+            .primitive("app", &[], "")
+            .constraint(&location("app", "guest", "100"))
+            .ran(0, "vm", "stop", 1)
+            .history(0, connection("guest", "stop", 0))
+            .status(&format!(
+                "<node_state id='guest' uname='guest' remote_node='true' in_ccm='false'><lrm>\
+                 <lrm_resources>{history}</lrm_resources></lrm></node_state>{PLANNED}"
+            ));
+        assert_eq!(has(&small, "app_start_0"), moves, "{:?}", small.actions());
+    }
+}

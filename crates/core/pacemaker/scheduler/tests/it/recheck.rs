@@ -4,7 +4,8 @@ use ha_xml::Document;
 use sched_model::Cluster;
 use scheduler::{Plan, ScoreLogOptions};
 
-use crate::cluster::{TestCluster, entry, primitive, view};
+use crate::cluster::{LOST, TestCluster, entry, primitive, view};
+use crate::guests::with_fencing;
 use crate::planned::{PLANNED, collective};
 
 /// 2023-11-14 22:13:20 UTC.
@@ -26,10 +27,15 @@ fn a_date_rule_of_a_cluster_option_sets_the_next_run() {
     assert_eq!([NOW, NOW + 60, NOW + 121].map(recheck_by), [Some(NOW + 60), Some(NOW + 121), None]);
 }
 
-/// [SCHED-53]
+/// [SCHED-53, SCHED-151] Node two is lost, so the transition fences it.
 #[test]
 fn a_recovery_after_the_failure_timeout_is_followed_by_another_run() {
-    for (on_fail, expected) in [("restart", Some(NOW + 1)), ("ignore", None)] {
+    for (on_fail, planner, expected) in [
+        ("restart", PLANNED, Some(NOW + 1)),
+        ("ignore", PLANNED, None),
+        ("restart", "<planner failed-fencings='one'/>", Some(NOW + 1)),
+        ("restart", "<planner failed-fencings='two'/>", None),
+    ] {
         let monitor = format!(
             "<operations><op id='m' name='monitor' interval='1s' on-fail='{on_fail}'/></operations>"
         );
@@ -39,15 +45,16 @@ fn a_recovery_after_the_failure_timeout_is_followed_by_another_run() {
              last-rc-change='{}'/></lrm_resource>",
             NOW - 10
         );
-        let small = TestCluster::of(1)
+        let small = with_fencing(TestCluster::of(2))
+            .state(1, LOST)
             .primitive("db", &[("failure-timeout", "5s")], &monitor)
             .history(0, entry("db", "start", 0).replace("</lrm_resource>", &failure))
             .attribute(0, "fail-count-db#monitor_1000", "1")
             .attribute(0, "last-failure-db#monitor_1000", &(NOW - 10).to_string())
-            .status(PLANNED);
+            .status(planner);
         let cluster = Cluster::unpack_with_options(&small.parsed(), view(NOW, false)).unwrap();
         let plan = Plan::make(cluster, ScoreLogOptions::default());
-        assert_eq!(plan.graph().settings.recheck_by, expected, "{on_fail}");
+        assert_eq!(plan.graph().settings.recheck_by, expected, "{on_fail} {planner}");
     }
 }
 
