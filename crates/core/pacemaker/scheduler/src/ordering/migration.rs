@@ -102,6 +102,33 @@ pub(super) fn is_cleanup_of_source(cluster: &Cluster, stop: ActionIdx) -> bool {
         && stop.rsc.zip(stop.node).is_some_and(has_left)
 }
 
+/// [MIGRATE-11] Moves the remaining stop of a completed migration before the resource's next
+/// migration. It would otherwise follow the new `migrate_from`, and cancel it.
+pub(super) fn order_cleanups_before_migrations(cluster: &mut Cluster) {
+    for rsc in primitives(cluster) {
+        // The stops of a clone must stay between its notifications.
+        let is_instance = cluster[cluster.uber_parent(rsc)].as_clone().is_some();
+        if cluster[rsc].dangling_migrations.is_empty() || is_instance {
+            continue;
+        }
+        let Some(migrate_to) = cluster.latest_action(rsc, &Task::MigrateTo, None) else { continue };
+        let mut cleanups = cluster.actions_for(rsc, &Task::Stop, None);
+        cleanups.retain(|it| is_cleanup_of_source(cluster, *it));
+        for cleanup in cleanups {
+            for position in 0..cluster.actions[cleanup].before.len() {
+                // The dependents' stops follow the new migration too, and need nothing on that node.
+                let input = cluster.actions[cleanup].before[position].action;
+                let task = &cluster.actions[input].task;
+                if task.is_migration() || *task == Task::Stop {
+                    cluster.actions[cleanup].before[position].relation = OrderingFlags::empty();
+                }
+            }
+            let relation = OrderingFlags::ORDERED | OrderingFlags::UNRUNNABLE_FIRST_BLOCKS;
+            cluster.actions.order(cleanup, migrate_to, relation);
+        }
+    }
+}
+
 /// Orders the start that replaces a migration after the target's connection, and returns whether that
 /// edge is new. The start was a pseudo-action when the actions on remote nodes were ordered.
 fn start_after_connection(cluster: &mut Cluster, rsc: RscIdx) -> bool {

@@ -51,8 +51,8 @@ use self::invalid::disable_invalid_orderings;
 use self::lost_tickets::release_from_failed_fencings;
 use self::members::MemberTallies;
 use self::migration::{
-    cancel_looping_migration, cancel_migration_to_restarting_guest, order_recoveries_after_targets,
-    order_replacing_starts,
+    cancel_looping_migration, cancel_migration_to_restarting_guest,
+    order_cleanups_before_migrations, order_recoveries_after_targets, order_replacing_starts,
 };
 use self::moves::{order_cancellations_after_fencing, order_moves_after_fencing};
 use self::pending::order_after_pending_starts;
@@ -111,6 +111,7 @@ pub(crate) fn apply_orderings(
     for order in orderings.iter() {
         resolve_ordering(cluster, order);
     }
+    order_cleanups_before_migrations(cluster);
     order_clearing_after_stops(cluster);
     apply_holds(cluster, &mut held_actions);
 

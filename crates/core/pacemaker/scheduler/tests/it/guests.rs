@@ -27,7 +27,11 @@ fn guest_with(history: &str, task: &str, planner: &str) -> TestCluster {
 }
 
 fn guest_connected_by(connection: String, history: &str, planner: &str) -> TestCluster {
-    without_probes(2)
+    guest_on(2, connection, history, planner)
+}
+
+fn guest_on(nodes: usize, connection: String, history: &str, planner: &str) -> TestCluster {
+    without_probes(nodes)
         .primitive("vm", &[("remote-node", "guest"), ("allow-migrate", "true")], "")
         .primitive("app", &[], "")
         .constraint(&location("app", "guest", "100"))
@@ -59,6 +63,31 @@ fn the_connection_migrates_with_the_machine() {
             assert_eq!(has(&small, "guest_migrate_to_0"), migrates, "{:?}", small.actions());
             assert!(!has(&small, "app_stop_0"), "{:?}", small.actions());
         }
+    }
+}
+
+/// [MIGRATE-11] The connection is still on node one, where the machine has had no stop yet.
+#[test]
+fn a_machine_migrates_again_before_its_connection_has_followed() {
+    for (target, moves_connection) in [("one", false), ("three", true)] {
+        let small =
+            guest_on(3, connection("guest", "start", 0), &entry("app", "start", 0), PLANNED)
+                .constraint(&location("vm", target, "INFINITY"))
+                .history(0, entry("vm", "migrate_to", 0).replace("interval=", ENDS))
+                .history(1, entry("vm", "migrate_from", 0).replace("interval=", ENDS));
+        let (plan, actions) = (small.plan(), small.actions());
+        let find = |key: &str, node: &str| {
+            let found = plan.graph().synapses.iter().find(|it| {
+                let header = &it.actions[0].header;
+                &*header.key == key && header.node.as_ref().is_some_and(|it| &*it.name == node)
+            });
+            found.unwrap_or_else(|| panic!("no {key} on {node} in {actions:?}"))
+        };
+        let (cleanup, migrate_to) = (find("vm_stop_0", "one"), find("vm_migrate_to_0", "two"));
+        assert!(waits_for(plan.graph(), migrate_to, cleanup), "{actions:?}");
+        assert!(is_sequence(&small, &["vm_migrate_to_0", "vm_migrate_from_0"]));
+        assert_eq!(has(&small, "guest_migrate_to_0"), moves_connection, "{actions:?}");
+        assert!(!has(&small, "app_stop_0"), "{actions:?}");
     }
 }
 
