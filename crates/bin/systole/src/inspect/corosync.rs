@@ -43,7 +43,12 @@ impl CorosyncClient {
                 without_device_vote.insert(node);
             }
         }
-        Ok(VotequorumFacts { quorum: local.quorum, without_device_vote, local_node: local.node_id })
+        Ok(VotequorumFacts {
+            quorum: local.quorum,
+            without_device_vote,
+            master_wins: local.flags.contains(InfoFlags::DEVICE_MASTER_WINS),
+            local_node: local.node_id,
+        })
     }
 
     /// The votes of each member by node ID.

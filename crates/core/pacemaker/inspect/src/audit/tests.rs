@@ -182,6 +182,7 @@ fn a_failure_is_predicted_with_votes_that_were_changed_at_run_time() {
 
 /// The findings for two running nodes, with `absent` further ones in the node list.
 fn quorum_findings(absent: u32, options: &[(&str, &str)], state: Option<(u32, &[u32])>) -> String {
+    let master_wins = options.contains(&("device.master_wins", "on"));
     let entry = |id: u32| (format!("nodelist.node.{}.nodeid", id - 1), id.to_string());
     let options = options.iter().map(|(key, value)| (format!("quorum.{key}"), (*value).into()));
     let settings = (1..=2 + absent).map(entry).chain(options).collect();
@@ -190,6 +191,7 @@ fn quorum_findings(absent: u32, options: &[(&str, &str)], state: Option<(u32, &[
         let votequorum = state.map(|(quorum, nodes)| VotequorumFacts {
             quorum,
             without_device_vote: nodes.iter().copied().collect(),
+            master_wins,
             local_node,
         });
         NodeFacts { corosync: corosync.clone(), votequorum, ..NodeFacts::default() }
@@ -199,6 +201,15 @@ fn quorum_findings(absent: u32, options: &[(&str, &str)], state: Option<(u32, &[
 
 fn fatal_failures(found: &str) -> [bool; 2] {
     ["n1", "n2"].map(|node| found.contains(&format!("node-failure:{node}")))
+}
+
+#[test]
+fn with_master_wins_the_vote_for_one_survivor_keeps_quorum() {
+    let device = [("device.model", "net"), ("device.votes", "1"), ("device.master_wins", "on")];
+    for (options, fatal) in [(&device[..2], [true; 2]), (&device, [true, false])] {
+        let found = quorum_findings(1, options, Some((3, &[2])));
+        assert_eq!(fatal_failures(&found), fatal, "{found}");
+    }
 }
 
 #[test]
