@@ -149,8 +149,8 @@ enum NodeError {
     StillMember(String),
     #[error(
         "crm_node: Resources may be active on node {0}, and removing it would start \
-         them a second time elsewhere. Stop them first. If the node is off, run `stonith_admin \
-         --confirm {0}`"
+         them a second time elsewhere. Stop them or fence the node first. If it is off, run \
+         `stonith_admin --confirm {0}`"
     )]
     MayBeActive(String),
     /// `node` is the name or "by ID", and `store` is the daemon or the CIB.

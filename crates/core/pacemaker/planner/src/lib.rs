@@ -45,7 +45,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 pub use cib_status::{Held, Hold};
-use cib_status::{History, Verdict};
+use cib_status::{History, NodeState, Verdict};
 use ha_xml::Document;
 use pcmk_types::boolean::is_true;
 use sched_model::UnpackOptions;
@@ -313,6 +313,11 @@ pub fn observed(cib: &Document, unpack_options: UnpackOptions) -> Document {
 /// [REM-34] Whether the state of a node may be removed from the CIB.
 pub fn removal(cib: &Document, node: &str, unpack_options: UnpackOptions) -> Removal {
     stranded::removal(cib.root(), node, options_of(cib, unpack_options).fencing_enabled)
+}
+
+/// [REM-34] The node states that are the only record of resources that may be active.
+pub fn only_records(cib: &Document, unpack_options: UnpackOptions) -> Vec<NodeState<'_>> {
+    stranded::only_records(cib.root(), options_of(cib, unpack_options).fencing_enabled).collect()
 }
 
 fn fences_unseen(options: &ClusterOptions) -> bool {

@@ -11,9 +11,7 @@ use crate::Doubts;
 use crate::guard::without_fencing;
 use crate::guests::{containers, setting};
 use crate::migrations::follows;
-use crate::status::{
-    has_joined, is_failed_probe, is_lost, is_running, may_be_active, may_be_promoted,
-};
+use crate::status::{has_joined, is_failed_probe, is_running, may_be_active, may_be_promoted};
 
 /// Whether the state of a node may be removed from the CIB.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -26,8 +24,7 @@ pub enum Removal {
     Unsafe,
 }
 
-/// `name` may also be the ID of a cluster node. The removal of a lost cluster node is how an
-/// administrator gives up a machine, so that is always allowed.
+/// `name` may also be the ID of a cluster node.
 pub(crate) fn removal(cib: NodeRef<'_>, name: &str, has_fencing: bool) -> Removal {
     let found = nodes(cib).find(|node| node.id() == name || node.name().eq_ignore_ascii_case(name));
     let Some(node) = found.filter(|node| node.histories().any(may_be_active)) else {
@@ -39,9 +36,23 @@ pub(crate) fn removal(cib: NodeRef<'_>, name: &str, has_fencing: bool) -> Remova
     match (node.is_remote(), node.is_member()) {
         (true, true) if is_removed(cib, node) => Removal::Draining,
         (true, true) => Removal::Unsafe,
-        _ if has_fencing && !is_lost(node) && node.histories().any(is_exclusive) => Removal::Unsafe,
+        _ if has_fencing && node.histories().any(is_exclusive) => Removal::Unsafe,
         _ => Removal::Safe,
     }
+}
+
+/// The nodes whose states must not be removed, and that would not report their histories again.
+pub(crate) fn only_records(
+    cib: NodeRef<'_>,
+    has_fencing: bool,
+) -> impl Iterator<Item = NodeState<'_>> {
+    let is_reporting = move |node: NodeState<'_>| match node.is_remote() {
+        true => is_connected(cib, node) && !is_removed(cib, node),
+        false => node.is_member() && node.has_controller(),
+    };
+    nodes(cib).filter(move |node| {
+        !is_reporting(*node) && removal(cib, node.id(), has_fencing) != Removal::Safe
+    })
 }
 
 /// With fencing, the holds for the nodes that are no longer configured. Without it, those for the
@@ -257,10 +268,29 @@ mod tests {
             (&[("'start'", "'stop'")], true, Removal::Safe),
             (&[connected], true, Removal::Draining),
             (&[("remote_node='true'", "expected='down'")], true, Removal::Unsafe),
-            (&[("remote_node='true'", "expected='member'")], true, Removal::Safe),
+            (&[("remote_node='true'", "expected='member'")], true, Removal::Unsafe),
+            (&[("remote_node='true'", "expected='member'")], false, Removal::Safe),
             (&[connected, (DB, &configured)], false, Removal::Unsafe),
         ] {
             assert_eq!(removal(cib(changes).root(), "FAR", has_fencing), expected, "{changes:?}");
+        }
+    }
+
+    #[test]
+    fn a_node_that_reports_its_history_again_does_not_have_the_only_record() {
+        let configured = (DB, &*format!("{CONNECTION}{DB}"));
+        let (member, connected) = (("in_ccm='0'", "in_ccm='5'"), ("'stop'", "'start'"));
+        for (changes, is_only_record) in [
+            (&[configured, member, connected][..], false),
+            (&[configured, member], true),
+            (&[member, connected], true),
+            (&[("remote_node='true'", "crmd='5'"), member], false),
+            (&[("remote_node='true'", "crmd='0'"), member], true),
+            (&[("remote_node='true'", "crmd='5'")], true),
+        ] {
+            let cib = cib(changes);
+            let ids = Vec::from_iter(only_records(cib.root(), true).map(NodeState::id));
+            assert_eq!(ids.contains(&"far"), is_only_record, "{changes:?}");
         }
     }
 }

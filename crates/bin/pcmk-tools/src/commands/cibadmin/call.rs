@@ -4,14 +4,12 @@ use ha_xml::xpath::XPath;
 use ha_xml::{Document, EditError, Form, NodeRef};
 use pcmk_proto::cib::{Call, CallOptions, Operation, Reply};
 use pcmk_types::codes::{ExitCode, LegacyCode, ReturnCode};
-use planner::Removal;
-use sched_model::UnpackOptions;
 use schema::{UpgradeError, UpgradeReport};
 
-use super::access;
 use super::error::CibadminError;
 use super::options::Modifiers;
-use crate::cib_source::{CibSource, keep_status, query_xpath};
+use super::{access, only_records};
+use crate::cib_source::{CibSource, keep_status};
 use crate::errno::{EINVAL, ENXIO};
 use crate::output::Output;
 use crate::schemas::{self, Validation};
@@ -41,9 +39,6 @@ pub(super) fn execute(
             keep_status("cibadmin", &mut cib, input, output)?;
         }
     }
-    if let (Operation::Delete, Some(input), false) = (operation, &input, modifiers.force) {
-        check_state_deletion(&mut cib, input.root())?;
-    }
     let call = Call {
         host: modifiers.host.as_deref(),
         section: modifiers.section.as_deref(),
@@ -52,6 +47,9 @@ pub(super) fn execute(
         user: user.filter(|_| !shows_access),
         ..Call::new(operation)
     };
+    if !modifiers.force {
+        only_records::check(&mut cib, call)?;
+    }
     let preview = if operation == Operation::Upgrade { upgrade_copy(&mut cib, call) } else { None };
     let reply = cib.call(call);
     // The conversion to schema 4.0 changes behaviour, so its notes do not need `--verbose`.
@@ -83,26 +81,6 @@ pub(super) fn execute(
         Err(write_error) if code == ExitCode::OK => write_error.modern().exit(),
         Ok(()) | Err(_) => code,
     })
-}
-
-/// [REM-34] Refuses to delete the only record of resources that may be active on a remote or cleanly
-/// stopped node. crmsh deletes it even after `crm_node --remove` has refused.
-fn check_state_deletion(cib: &mut CibSource, pattern: NodeRef<'_>) -> Result<(), CibadminError> {
-    let name = pattern.attr("uname").or(pattern.xml_id());
-    let Some(name) = name.filter(|_| pattern.is("node_state") && cib.is_live()) else {
-        return Ok(());
-    };
-    // If the query fails, so does the deletion.
-    let Ok(live) = query_xpath(cib, "/cib") else { return Ok(()) };
-    // A cluster member reports its history again. A lost remote node can still be marked as a member.
-    let is_only_record = cib_status::nodes(live.root()).any(|node| {
-        [node.name(), node.id()].contains(&name) && (node.is_remote() || !node.is_member())
-    });
-    match is_only_record && planner::removal(&live, name, UnpackOptions::default()) != Removal::Safe
-    {
-        true => Err(CibadminError::MayBeActive(name.to_owned())),
-        false => Ok(()),
-    }
 }
 
 /// A replacement for the whole CIB needs a status section, even if that is empty.

@@ -19,8 +19,9 @@ pub(super) enum CibadminError {
     )]
     PartialErase,
     #[error(
-        "cibadmin: Resources may be active on node {0}, and deleting its state would start them a \
-         second time. If the node is off, run `stonith_admin --confirm {0}` first."
+        "cibadmin: Resources may be active on node {0}, and erasing its history could start them a \
+         second time. If the node is off, run `stonith_admin --confirm {0}` first. Use --force to \
+         erase the history anyway."
     )]
     MayBeActive(String),
     #[error("cibadmin: This command needs input: use --xml-file, --xml-text or --xml-pipe")]

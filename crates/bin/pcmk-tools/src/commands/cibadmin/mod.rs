@@ -6,6 +6,7 @@
 mod access;
 mod call;
 mod error;
+mod only_records;
 mod options;
 
 use ha_xml::{Document, Element, Escaping, Form, NodeRef, digest, patchset};

@@ -57,7 +57,11 @@ const MODIFIERS: &[Opt] = &[
                namespace or auto (default)",
     )
     .takes("[STYLE]"),
-    Opt::new("force", 'f', "Confirm --erase, --delete-all or --upgrade"),
+    Opt::new(
+        "force",
+        'f',
+        "Confirm --erase, --delete-all, --upgrade, or erasing an absent node's history",
+    ),
     Opt::new("timeout", 't', "How long to wait for the result (default: 30)").takes("SECONDS"),
     Opt::new(
         "user",
