@@ -1,7 +1,8 @@
 //! `cargo xtask test`: the one command that runs the tests.
 //!
 //! It installs what is missing, builds the workspace once, and runs the tiers in sequence, so that
-//! nothing compiles during a timing-sensitive test. [`selection`] decides which tests belong to the
+//! nothing compiles during a timing-sensitive test. Only the simulations overlap with other tiers.
+//! [`selection`] decides which tests belong to the
 //! run. Each test runs once, without retries.
 
 mod areas;
@@ -18,7 +19,7 @@ mod simulation;
 mod skips;
 mod suites;
 
-use std::cell::OnceCell;
+use std::cell::{Cell, OnceCell};
 use std::time::Instant;
 
 use crate::run::{Failure, is_ci};
@@ -41,6 +42,8 @@ struct Context<'a> {
     workspace: &'a Workspace,
     selection: Selection,
     catalog: OnceCell<Catalog>,
+    /// The runs of the tier `simulation`, if they were started early.
+    simulations: Cell<Option<simulation::Simulations>>,
 }
 
 /// A tier of tests.
@@ -97,16 +100,16 @@ const TIERS: &[Tier] = &[
         run: packaging::tier,
     },
     Tier {
-        name: "simulation",
-        description: "seeds, scenario files, mutants",
-        needs_build: true,
-        run: simulation::tier,
-    },
-    Tier {
         name: "lab",
         description: "clusters of real nodes",
         needs_build: true,
         run: suites::lab,
+    },
+    Tier {
+        name: "simulation",
+        description: "seeds, scenario files, mutants",
+        needs_build: true,
+        run: simulation::tier,
     },
 ];
 
@@ -137,7 +140,7 @@ pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<(), Failure>
         allowed: AllowedSkips::read(&workspace.root.join(ALLOWED_SKIPS))?,
         is_ci: is_ci() || options.strict,
     };
-    let context = Context { workspace, selection, catalog: OnceCell::new() };
+    let context = Context::new(workspace, selection);
     let mut report = Report::default();
     for tier in TIERS.iter().filter(|tier| options.wants(tier.name)) {
         if tier.needs_build && context.catalog.get().is_none() {
@@ -146,6 +149,9 @@ pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<(), Failure>
             let catalog = Catalog::build(workspace)?;
             context.catalog.get_or_init(|| catalog);
             report.add("build", Results::default(), start.elapsed());
+            if options.wants("simulation") && !options.scope.is_long() {
+                context.simulations.set(Some(simulation::start_in_background(&context)?));
+            }
         }
         println!("\n=== {}: {}", tier.name, tier.description);
         let start = Instant::now();
@@ -174,7 +180,11 @@ fn run_tier(tier: &Tier, context: &Context<'_>) -> Results {
     results
 }
 
-impl Context<'_> {
+impl<'a> Context<'a> {
+    fn new(workspace: &'a Workspace, selection: Selection) -> Self {
+        Self { workspace, selection, catalog: OnceCell::new(), simulations: Cell::new(None) }
+    }
+
     fn catalog(&self) -> Result<&Catalog, Failure> {
         self.catalog.get().ok_or_else(|| Failure::new("the tests have not been built"))
     }
@@ -188,7 +198,7 @@ mod tests {
     fn a_tier_that_is_empty_or_breaks_off_has_failed() {
         let workspace = Workspace::at(".");
         let selection = Selection::default();
-        let context = Context { workspace: &workspace, selection, catalog: OnceCell::new() };
+        let context = Context::new(&workspace, selection);
         let failed = |run| {
             let tier = Tier { name: "empty", description: "", needs_build: false, run };
             run_tier(&tier, &context).totals().failed

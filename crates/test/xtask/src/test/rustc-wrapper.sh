@@ -28,6 +28,7 @@ fi
 case "${CARGO_PKG_NAME-}: ${args[*]} " in
 sim:* | services:*) ;; # Their tests would lose more time than their build saves.
 *" --test "*) args+=(-C opt-level=0) ;;
+lab:*"--crate-type bin "* | host:*"--crate-type bin "*) args+=(-C opt-level=0) ;; # Test programs.
 xtask:*) args+=(-C opt-level=0) ;; # xtask is running already, so nothing uses this copy.
 esac
 exec "${args[@]}"

@@ -2,6 +2,10 @@
 //! one test.
 
 use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::{Receiver, channel};
 use std::time::{Duration, Instant};
 
 use super::Context;
@@ -63,7 +67,46 @@ const SCENARIO_STACKS: &[(&str, &[&str])] =
 /// The steps that need real nodes.
 const LAB_STEPS: &[&str] = &["run", "ambush", "upgrade", "downgrade"];
 
+/// The niceness of the runs that overlap with other tiers. Those tiers wait for daemons much of the
+/// time, and a simulation's result does not depend on its speed.
+const BACKGROUND_NICENESS: &str = "15";
+
+/// The runs of the tier, which a thread executes one after another.
+pub(super) struct Simulations {
+    runs: Receiver<Run>,
+    is_in_background: Arc<AtomicBool>,
+}
+
+/// A completed run of the simulator.
+struct Run {
+    args: String,
+    output: Vec<String>,
+    duration: Duration,
+    result: Result<(), Failure>,
+}
+
+/// Waits for the runs, and starts them first unless that has been done.
 pub(super) fn tier(context: &Context<'_>, results: &mut Results) -> Result<(), Failure> {
+    let selected = select(context, results)?;
+    let simulations = context.simulations.take();
+    let simulations =
+        simulations.unwrap_or_else(|| start(context.workspace, selected.clone(), false));
+    simulations.is_in_background.store(false, Ordering::Relaxed);
+    for _ in &selected {
+        let run = simulations.runs.recv().map_err(|_| Failure::new("the simulations broke off"))?;
+        run.print();
+        results.record(&name(&run.args), run.result);
+    }
+    Ok(())
+}
+
+/// Starts the runs at a low priority, so that they use the CPU time that other tiers leave idle.
+pub(super) fn start_in_background(context: &Context<'_>) -> Result<Simulations, Failure> {
+    Ok(start(context.workspace, select(context, &mut Results::default())?, true))
+}
+
+/// The arguments of the runs that the selection includes.
+fn select(context: &Context<'_>, results: &mut Results) -> Result<Vec<String>, Failure> {
     let workspace = context.workspace;
     let mut runs: Vec<_> =
         CAMPAIGNS.iter().map(|(args, condition)| ((*args).to_owned(), *condition)).collect();
@@ -74,33 +117,55 @@ pub(super) fn tier(context: &Context<'_>, results: &mut Results) -> Result<(), F
             runs.push((format!("--stack {stack} --scenario {}", file.display()), None));
         }
     }
-    for (args, condition) in runs {
-        let name = format!("sim {args}");
-        if context.selection.should_run(&name, condition, results) {
-            results.record(&name, simulate(workspace, &args));
-        }
-    }
-    Ok(())
+    runs.retain(|(args, condition)| context.selection.should_run(&name(args), *condition, results));
+    Ok(runs.into_iter().map(|(args, _)| args).collect())
 }
 
-/// Runs the simulator. It prints only the summary line of a run that passes.
-fn simulate(workspace: &Workspace, args: &str) -> Result<(), Failure> {
-    let mut command = workspace.program(&Profile::Dev.directory(workspace).join("sim"));
-    let (start, mut lines) = (Instant::now(), Vec::new());
-    let outcome =
-        stream(command.args(args.split(' ')), IDLE_TIMEOUT, |line| lines.push(line.to_owned()))?;
-    if let Some(summary) = lines.last().filter(|_| outcome.status.success()) {
-        println!("{:>5} s  sim {args}\n         {summary}", start.elapsed().as_secs());
-        return Ok(());
+fn name(args: &str) -> String {
+    format!("sim {args}")
+}
+
+fn start(workspace: &Workspace, selected: Vec<String>, is_in_background: bool) -> Simulations {
+    let (sender, runs) = channel();
+    let is_in_background = Arc::new(AtomicBool::new(is_in_background));
+    let is_nice = Arc::clone(&is_in_background);
+    let (root, sim) = (workspace.root.clone(), Profile::Dev.directory(workspace).join("sim"));
+    std::thread::spawn(move || {
+        selected.into_iter().try_for_each(|args| {
+            let niceness = if is_nice.load(Ordering::Relaxed) { BACKGROUND_NICENESS } else { "0" };
+            let mut command = Command::new("nice");
+            command.current_dir(&root).args(["-n", niceness]).arg(&sim);
+            sender.send(Run::execute(command, args)).ok()
+        })
+    });
+    Simulations { runs, is_in_background }
+}
+
+impl Run {
+    fn execute(mut simulator: Command, args: String) -> Self {
+        let (start, mut output) = (Instant::now(), Vec::new());
+        simulator.args(args.split(' '));
+        let outcome = stream(&mut simulator, IDLE_TIMEOUT, |line| output.push(line.to_owned()));
+        let result = outcome.and_then(|outcome| match outcome {
+            _ if outcome.status.success() && !output.is_empty() => Ok(()),
+            _ if outcome.timed_out => Err(Failure(format!(
+                "the simulator printed nothing for {} s",
+                IDLE_TIMEOUT.as_secs()
+            ))),
+            _ => Err(Failure(format!("the simulator failed ({})", outcome.status))),
+        });
+        Self { args, output, duration: start.elapsed(), result }
     }
-    lines.iter().for_each(|line| println!("    {line}"));
-    if outcome.timed_out {
-        return Err(Failure(format!(
-            "the simulator printed nothing for {} s",
-            IDLE_TIMEOUT.as_secs()
-        )));
+
+    /// Prints only the summary line of a run that has passed.
+    fn print(&self) {
+        match self.output.last().filter(|_| self.result.is_ok()) {
+            Some(summary) => {
+                println!("{:>5} s  sim {}\n         {summary}", self.duration.as_secs(), self.args);
+            }
+            None => self.output.iter().for_each(|line| println!("    {line}")),
+        }
     }
-    Err(Failure(format!("the simulator failed ({})", outcome.status)))
 }
 
 fn scenario_files(directory: &Path) -> Result<Vec<PathBuf>, Failure> {
@@ -148,7 +213,7 @@ mod tests {
 
     #[test]
     fn a_campaign_that_cannot_run_has_failed() {
-        let workspace = Workspace::at("/nonexistent");
-        assert!(simulate(&workspace, "--seeds 1").is_err());
+        let simulations = start(&Workspace::at("/nonexistent"), vec!["--seeds 1".into()], true);
+        assert!(simulations.runs.recv().unwrap().result.is_err());
     }
 }

@@ -65,6 +65,7 @@ fn rare_events_get_true_forecasts() {
 
 /// Overlapping faults with lost records, most of them on two nodes.
 #[test]
+#[ignore = "long: slow regression seeds"]
 fn rare_incidents_get_true_reports() {
     for seed in [10_063, 10_329, 10_641, 11_440, 12_527, 13_410, 13_684, 14_859] {
         let summary = campaign(&Generated::Incidents, seed, CampaignExtent::Seeds(1), None, |_| {});
@@ -74,6 +75,7 @@ fn rare_incidents_get_true_reports() {
 
 /// [JOURNAL-9] Faults of remote nodes, guests, their hosts and their containers.
 #[test]
+#[ignore = "long: slow regression seeds"]
 fn incidents_on_remote_nodes_get_true_reports() {
     let faults = [222_002, 222_062, 222_066, 222_192, 222_246, 222_713];
     let shutdowns_and_failed_migrations = [228_227, 228_281, 229_348, 229_772, 229_938, 230_634];
@@ -226,6 +228,7 @@ fn a_remote_node_that_reboots_before_a_migration_is_probed() {
 /// attribute prevented the reconnect. 131: a stop went to the old host after a takeover. 144: a
 /// guest's fencing and a remote node's connection waited for each other.
 #[test]
+#[ignore = "long: slow regression seeds"]
 fn remote_nodes_recover_from_joins_shutdowns_and_takeovers() {
     for seed in [80, 112, 131, 144] {
         assert_eq!(
@@ -258,6 +261,7 @@ fn a_migration_to_a_remote_node_does_not_skip_its_first_half() {
 /// A remote node lost its new host before its probes, and its connection could start nowhere else.
 /// It was not fenced, although another partition had started a resource on it.
 #[test]
+#[ignore = "long: slow regression seeds"]
 fn an_unprobed_remote_node_without_a_host_is_fenced() {
     assert_eq!(campaign(&RemoteCampaign, 1711, CampaignExtent::Seeds(1), None, |_| {}).failed, []);
 }
@@ -315,6 +319,7 @@ fn a_guest_is_not_taken_for_fenced_before_its_container_is_probed() {
 /// With `no-quorum-policy=freeze`, three partitions took a guest without a container for fenced,
 /// and each started its resource.
 #[test]
+#[ignore = "long: slow regression seeds"]
 fn no_frozen_partition_recovers_the_resources_of_a_guest_without_a_host() {
     assert_eq!(
         campaign(&RemoteCampaign, 24_002_145, CampaignExtent::Seeds(1), None, |_| {}).failed,
@@ -343,6 +348,7 @@ fn an_abort_during_a_connections_migration_does_not_fence_its_node() {
 
 /// A host's clock was six minutes ahead of the DC's when its connection failed.
 #[test]
+#[ignore = "long: slow regression seeds"]
 fn unequal_clocks_do_not_delay_a_reconnect() {
     assert_eq!(
         campaign(&RemoteCampaign, 25_001_100, CampaignExtent::Seeds(1), None, |_| {}).failed,

@@ -7,6 +7,7 @@ mod failures;
 mod handovers;
 mod ignored_failures;
 mod maintenance;
+mod regressions;
 mod remotes;
 mod tickets;
 
@@ -16,6 +17,7 @@ use pcmk_types::score::INFINITY;
 use sansio::observe::Node;
 use scenario::PowerMode;
 
+use self::regressions::regression_seeds;
 use super::case::{Action, Case, Edit, Site, Software, Step, Target, Trigger, Which};
 use super::check::Checker;
 use super::config::{
@@ -420,20 +422,7 @@ const RARE_SITUATIONS: &[(u64, &str)] = &[
     (50_767_077_003, "[CTRL-69] a node has rebooted since it reported that it kept quorum"),
 ];
 
-#[test]
-fn the_guarantees_hold_in_rare_situations() {
-    // On one thread, this test would outlast all other unit tests.
-    std::thread::scope(|scope| {
-        for part in RARE_SITUATIONS.chunks(RARE_SITUATIONS.len().div_ceil(3)) {
-            scope.spawn(move || {
-                for (seed, situation) in part {
-                    let case = draw::case(*seed, draw::node_count(*seed));
-                    assert_eq!(verdict(&case, &case.config), None, "{situation}");
-                }
-            });
-        }
-    });
-}
+regression_seeds!(the_guarantees_hold_in_rare_situations, draw::case, RARE_SITUATIONS);
 
 #[test]
 fn the_guarantees_hold_for_interrupted_migrations() {
@@ -477,9 +466,10 @@ fn a_migration_is_found_after_both_ends_have_lost_its_entries() {
     }
 }
 
-#[test]
-fn forecasts_hold_in_rare_situations() {
-    for (seed, situation) in [
+regression_seeds!(
+    forecasts_hold_in_rare_situations,
+    draw::forecast_case,
+    [
         (5010, "a remote connection in maintenance"),
         (5047, "[CTRL-74] a fenced node in maintenance"),
         (5112, "[SCHED-16] an order restarts a promoted instance"),
@@ -513,11 +503,8 @@ fn forecasts_hold_in_rare_situations() {
         (118_135, "attempts to reach a dead remote node put their hosts in standby"),
         (119_064, "an edit that makes one resource require unfencing restarts the others"),
         (119_081, "the result of a slow first monitor has not reached the DC yet"),
-    ] {
-        let case = draw::forecast_case(seed, draw::node_count(seed));
-        assert_eq!(verdict(&case, &case.config), None, "{situation}");
-    }
-}
+    ]
+);
 
 /// [VQ-17, PLAN-1]
 #[test]

@@ -2,9 +2,10 @@
 
 use super::*;
 
-#[test]
-fn the_guarantees_hold_with_bundles() {
-    for (seed, situation) in [
+regression_seeds!(
+    the_guarantees_hold_with_bundles,
+    draw::bundles_case,
+    [
         (31, "[SCHED-106] a replica is reconnected after maintenance"),
         (308, "[SCHED-116] another resource has a monitor for the stopped role"),
         (695, "[SCHED-116] a rule or a health score matches a bundle node"),
@@ -31,8 +32,5 @@ fn the_guarantees_hold_with_bundles() {
         ),
         (22864, "[SCHED-117] the only replica whose primitive can start loses its container"),
         (20147, "[REM-15] the cluster shuts down while a replica's connection moves"),
-    ] {
-        let case = draw::bundles_case(seed, draw::node_count(seed));
-        assert_eq!(verdict(&case, &case.config), None, "{situation}");
-    }
-}
+    ]
+);

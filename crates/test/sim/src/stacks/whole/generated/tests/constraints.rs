@@ -2,9 +2,10 @@
 
 use super::*;
 
-#[test]
-fn the_guarantees_hold_for_constraints_with_roles() {
-    for (seed, situation) in [
+regression_seeds!(
+    the_guarantees_hold_for_constraints_with_roles,
+    draw::constraints_case,
+    [
         (260, "[SCHED-90] a promoted role prefers to avoid a clone that runs on every node"),
         (2050, "[CTRL-87] a delayed monitor first runs during a restart"),
         (3365, "[CLAIM-10] a prerequisite is demoted after an owed post-demote"),
@@ -26,11 +27,8 @@ fn the_guarantees_hold_for_constraints_with_roles() {
         (33_092, "[CLAIM-6] a new DC finds a pending stop beside an earlier failure"),
         (594_789_096_932, "[MIGRATE-5] a promotion is ordered after an instance that migrates"),
         (43_194, "[SCHED-146] the parameters of a blocked prerequisite of a promotion change"),
-    ] {
-        let case = draw::constraints_case(seed, draw::node_count(seed));
-        assert_eq!(verdict(&case, &case.config), None, "{situation}");
-    }
-}
+    ]
+);
 
 /// [LRM-19]
 #[test]

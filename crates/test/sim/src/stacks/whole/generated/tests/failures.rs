@@ -3,9 +3,10 @@
 use super::*;
 use crate::stacks::whole::generated::check::{Status, at_rest};
 
-#[test]
-fn the_guarantees_hold_after_failures() {
-    for (seed, situation) in [
+regression_seeds!(
+    the_guarantees_hold_after_failures,
+    draw::failures_case,
+    [
         (1267, "[EXE-7] two slow monitors keep each other due"),
         (2383, "[SCHED-112] the first resource of a one-way order becomes unmanaged"),
         (3007, "[LRM-21] two degraded monitors are cancelled for maintenance"),
@@ -19,11 +20,8 @@ fn the_guarantees_hold_after_failures() {
         (27887, "[SCHED-53] an overdue failure's stop waits indirectly for a blocked one"),
         (36656, "[SCHED-39] the dependents of a promotion take its prerequisite's capacity"),
         (38067, "[SCHED-113] two monitors get new intervals after the ignored failure of one"),
-    ] {
-        let case = draw::failures_case(seed, draw::node_count(seed));
-        assert_eq!(verdict(&case, &case.config), None, "{situation}");
-    }
-}
+    ]
+);
 
 #[test]
 fn a_restart_during_routine_work_is_caught() {
