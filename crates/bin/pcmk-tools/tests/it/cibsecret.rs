@@ -11,6 +11,7 @@ use compare::based::ScratchDir;
 const FAKE: &str = r#"#!/bin/bash
 name=${0##*/}
 case $* in *--query-xml) printf 'db\nResource XML:\n<%s id="db">\n' "$(cat /tmp/kind 2>/dev/null)"; exit ;; esac
+case $* in *--list-raw) cat /tmp/instances; exit ;; esac
 [ $name = cibadmin ] && { cat /tmp/resources 2>/dev/null || echo '<resources/>'; exit; }
 on() { echo "$2" | sed "s|/pacemaker/lrm|/pacemaker/$1|g"; }
 [ -e /tmp/remote ] && case $name in
@@ -409,6 +410,16 @@ fn a_group_gets_no_secret() {
     let last = after_set(&["sh -c 'echo group >/tmp/kind'", "cibsecret set db passwd new"]);
     assert!(last.contains("db is a group") && last.contains("ends with 64\n"), "{last}");
     assert!(last.contains(STORED), "{last}");
+}
+
+#[test]
+fn a_unique_clone_gets_its_placeholder_once_every_instance_has_the_secret() {
+    let instances = "(rm /tmp/value; printf 'u:0\\nu:1\\nweb\\n' >/tmp/instances)";
+    let last = after_set(&[instances, "cibsecret set u:0 key new"]);
+    assert!(last.contains("ends with 78\n") && last.contains("cibsecret -C set u:1 key"), "{last}");
+    assert!(!last.contains("\nCIB "), "{last}");
+    let last = after_set(&[instances, "cibsecret -C set u:1 key new", "cibsecret set u:0 key new"]);
+    assert!(last.contains("ends with 0\n") && last.contains("\nCIB lrm://\n"), "{last}");
 }
 
 #[test]

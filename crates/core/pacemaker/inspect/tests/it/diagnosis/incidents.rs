@@ -401,6 +401,27 @@ fn an_isolated_node_knows_nothing_of_its_peer() {
 }
 
 #[test]
+fn a_partition_without_quorum_names_the_members_that_lack_the_devices_vote() {
+    for (members, expected) in [(vec![1], "not vote for it"), (vec![1, 3], "not vote for n1")] {
+        let Staged(mut cib) = Staged::running(&primitive("web", ""), &location("web", "n2", "9"));
+        let (root, options) = (cib.root().id(), options_for(&cib));
+        set(&mut cib, root, "have-quorum", "0");
+        let membership = Membership {
+            members,
+            missing: vec!["n2".into()],
+            votes: 2,
+            expected_votes: 5,
+            quorum_votes: 3,
+            is_waiting_for_all: false,
+            without_device_vote: vec!["n1".into()],
+        };
+        let diagnosis = Diagnosis::live(cib, options, Some(membership)).unwrap();
+        let said = [expected, "2 of 5 votes, and needs 3", "check corosync-qdevice on n1"];
+        assert_says(&text(&diagnosis, "web"), &said, &["wait_for_all"]);
+    }
+}
+
+#[test]
 fn a_joining_node_does_not_claim_that_there_is_no_dc() {
     for (dc, expected) in [("1", "waiting to join the DC"), ("0", "or this node has yet to join")] {
         let Staged(mut cib) = Staged::running(&primitive("web", ""), "");
