@@ -493,3 +493,26 @@ fn the_dc_schedules_again_after_a_repeated_fencing_has_succeeded() {
         );
     }
 }
+
+/// [CTRL-74]
+#[test]
+fn the_scheduler_runs_again_after_the_migration_of_a_guest() {
+    for (rsc, calculations) in [("vm", 1), ("web", 0)] {
+        let mut kit = Kit::idle_dc();
+        kit.configuration = "<resources><primitive id='vm'><meta_attributes id='m'><nvpair id='r' \
+                             name='remote-node' value='guest'/></meta_attributes></primitive></resources>";
+        kit.states = "<node_state id='guest' uname='guest' remote_node='true'/>".into();
+        kit.plan(&plan(50, &action(2, "migrate_from", &format!("id=\"{rsc}\""), 2, "")));
+        let before = kit.count("pengine", &["pe_calc"]);
+        let result = format!(
+            "<lrm_rsc_op id='{rsc}_last_0' operation='migrate_from' interval='0' on_node='n2' \
+             operation_key='{rsc}_migrate_from_0' op-status='0' rc-code='0' call-id='3' \
+             transition-key='2:50:0:{UUID}'/>"
+        );
+        let result = ha_xml::Document::parse(result.as_bytes()).expect("XML");
+        kit.core.results().on_entry(result.root(), Some("2"));
+        kit.run();
+        assert_eq!(kit.state(), State::Idle);
+        assert_eq!(kit.count("pengine", &["pe_calc"]), before + calculations, "{rsc}");
+    }
+}

@@ -30,6 +30,9 @@ impl Transition {
         } else if has_monitor_result {
             // [CTRL-87] If the transition has changed the role, the entry must be deleted.
             Some("First result of a delayed monitor")
+        } else if self.has_migrated_guest() {
+            // [CTRL-74] A guest is not probed while its virtual machine moves.
+            Some("Guest migrated")
         } else {
             // [CTRL-74] The graph was calculated from a history that no longer counts.
             self.has_succeeded(removes_node).then_some("Node fenced or disconnected")
@@ -51,6 +54,16 @@ impl Transition {
                     .resource
                     .as_ref()
                     .is_some_and(|it| failed.contains(&(target(action), &it.id)))
+        })
+    }
+
+    fn has_migrated_guest(&self) -> bool {
+        let guests =
+            LazyCell::new(|| self.cib.as_ref().map(|it| planner::guest_containers(it.root())));
+        let is_machine = |id: &str| guests.iter().flatten().any(|(_, machine)| machine == id);
+        self.has_succeeded(|action| {
+            action.header.operation == Task::MigrateFrom
+                && action.resource.as_ref().is_some_and(|it| is_machine(&it.id))
         })
     }
 
