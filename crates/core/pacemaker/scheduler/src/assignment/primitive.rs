@@ -222,7 +222,7 @@ impl Assigner<'_> {
     fn is_blocked_guest(&self, node: NodeIdx) -> bool {
         let is_blocked =
             |vm: RscIdx| self.cluster[vm].is(RscFlags::BLOCKED) && !self.cluster.is_bundled(vm);
-        self.cluster[node].remote_requires_reset
+        (self.cluster[node].remote_requires_reset || !self.cluster[node].online)
             && self.cluster[node].running.is_empty()
             && self.cluster.guest_container(node).is_some_and(is_blocked)
     }
