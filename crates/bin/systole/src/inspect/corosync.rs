@@ -37,16 +37,17 @@ impl CorosyncClient {
 
     pub(super) fn votequorum(&mut self) -> Result<VotequorumFacts, CsError> {
         let local = self.local_votes()?;
-        let mut without_device_vote = BTreeSet::new();
+        let (mut without_device_vote, mut master_wins) = (BTreeSet::new(), BTreeSet::new());
         for node in self.members()?.into_iter().filter(|_| local.device_votes > 0) {
-            if !self.votes.info(node)?.flags.contains(InfoFlags::DEVICE_CAST_VOTE) {
-                without_device_vote.insert(node);
-            }
+            let flags = self.votes.info(node)?.flags;
+            without_device_vote
+                .extend((!flags.contains(InfoFlags::DEVICE_CAST_VOTE)).then_some(node));
+            master_wins.extend(flags.contains(InfoFlags::DEVICE_MASTER_WINS).then_some(node));
         }
         Ok(VotequorumFacts {
             quorum: local.quorum,
             without_device_vote,
-            master_wins: local.flags.contains(InfoFlags::DEVICE_MASTER_WINS),
+            master_wins,
             local_node: local.node_id,
         })
     }

@@ -66,8 +66,8 @@ pub struct VotequorumFacts {
     pub quorum: u32,
     /// The IDs of the members for which a configured quorum device does not vote.
     pub without_device_vote: BTreeSet<u32>,
-    /// Whether the device's vote for one member makes the whole partition quorate.
-    pub master_wins: bool,
+    /// The IDs of the members that are quorate if the device votes for any member.
+    pub master_wins: BTreeSet<u32>,
     /// The ID of the node that reports this.
     pub local_node: u32,
 }

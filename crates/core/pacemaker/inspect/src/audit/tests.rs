@@ -191,7 +191,7 @@ fn quorum_findings(absent: u32, options: &[(&str, &str)], state: Option<(u32, &[
         let votequorum = state.map(|(quorum, nodes)| VotequorumFacts {
             quorum,
             without_device_vote: nodes.iter().copied().collect(),
-            master_wins,
+            master_wins: [1, 2].into_iter().filter(|_| master_wins).collect(),
             local_node,
         });
         NodeFacts { corosync: corosync.clone(), votequorum, ..NodeFacts::default() }

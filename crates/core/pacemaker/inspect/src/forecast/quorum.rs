@@ -8,7 +8,7 @@ use crate::facts::CorosyncFacts;
 
 /// Whether the other nodes keep quorum if the nodes named in `leaving` leave at once. The votes are
 /// counted as votequorum does. A quorum device is assumed to vote for the survivors, unless one of them
-/// lacks its vote now. With `master_wins`, its vote for one survivor is enough.
+/// lacks its vote now. If all of them have `master_wins`, its vote for one is enough.
 pub(super) fn is_kept(environment: &dyn Environment, cluster: &Cluster, leaving: &[&str]) -> bool {
     let (conf, running) = (environment.votes(), environment.votequorum());
     let conf = conf.as_ref();
@@ -57,7 +57,10 @@ pub(super) fn is_kept(environment: &dyn Environment, cluster: &Cluster, leaving:
     let lacks_vote = |node: &Node| {
         running.zip(id(node)).is_some_and(|(state, id)| state.without_device_vote.contains(&id))
     };
-    if running.is_some_and(|state| state.master_wins) && !survivors().all(lacks_vote) {
+    let has_master_wins = |node: &Node| {
+        running.zip(id(node)).is_some_and(|(state, id)| state.master_wins.contains(&id))
+    };
+    if survivors().all(has_master_wins) && !survivors().all(lacks_vote) {
         return true;
     }
     let lacks_device = survivors().any(lacks_vote);
