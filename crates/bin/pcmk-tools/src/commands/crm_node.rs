@@ -305,8 +305,8 @@ fn remove(node: &str) -> Result<(), NodeError> {
     let failed = |store, code| NodeError::Purge { node: label.to_owned(), store, code };
     let mut cib =
         CibSource::open(TOOL).map_err(|code| failed("CIB", code.modern()))?.quiet_if_missing();
-    if !wait_until_empty(&mut cib, node).map_err(|code| failed("CIB", code))? {
-        return Err(NodeError::MayBeActive(node.to_owned()));
+    if let Some(name) = wait_until_empty(&mut cib, node).map_err(|code| failed("CIB", code))? {
+        return Err(NodeError::MayBeActive(name));
     }
     let spellings = match is_id {
         true => vec![node.to_owned()],
@@ -350,18 +350,19 @@ fn wait_until_left(node: &str) -> Result<(), NodeError> {
     Ok(())
 }
 
-/// [REM-34] Returns false if resources may stay active on the node.
-fn wait_until_empty(cib: &mut CibSource, node: &str) -> Result<bool, ReturnCode> {
+/// [REM-34] Returns the node's name if resources may stay active on it. `node` may be its ID.
+fn wait_until_empty(cib: &mut CibSource, node: &str) -> Result<Option<String>, ReturnCode> {
     let began = Instant::now();
     loop {
-        let timeout =
-            match planner::removal(&query_xpath(cib, "/cib")?, node, UnpackOptions::default()) {
-                Removal::Safe => return Ok(true),
-                Removal::Draining => DRAIN_TIMEOUT,
-                Removal::Unsafe => LEAVE_TIMEOUT,
-            };
+        let live = query_xpath(cib, "/cib")?;
+        let timeout = match planner::removal(&live, node, UnpackOptions::default()) {
+            Removal::Safe => return Ok(None),
+            Removal::Draining => DRAIN_TIMEOUT,
+            Removal::Unsafe => LEAVE_TIMEOUT,
+        };
         if began.elapsed() > timeout {
-            return Ok(false);
+            let state = cib_status::nodes(live.root()).find(|it| it.id() == node);
+            return Ok(Some(state.map_or(node, |it| it.name()).to_owned()));
         }
         std::thread::sleep(LEAVE_POLL_INTERVAL);
     }

@@ -20,6 +20,7 @@ fn the_record_of_an_active_resource_on_an_absent_node_is_erased_only_by_force() 
         "resources",
         "<primitive id='db' class='ocf' provider='pacemaker' type='Dummy'/>",
     );
+    create(&live, "nodes", "<node id='far' uname='far'/>");
     for (task, node, args, input, code) in [
         ("stop", REMOVED_REMOTE, "-D -o status -p", STATE, 0),
         ("start", REMOVED_REMOTE, "-D -o status -p --force", STATE, 0),
@@ -28,6 +29,8 @@ fn the_record_of_an_active_resource_on_an_absent_node_is_erased_only_by_force() 
         ("start", LOST_NODE, "-D -p", STATE, 107),
         ("start", LOST_NODE, "-D -p", "<lrm id='far'/>", 107),
         ("start", LOST_NODE, "-D -A //node_state[last()]/lrm", "", 107),
+        ("start", LOST_NODE, "-d -f -A //lrm", "", 107),
+        ("start", LOST_NODE, "-D -o nodes -p", "<node uname='far'/>", 107),
         ("start", LOST_NODE, "-R -o status -p", "<status/>", 107),
         ("start", LOST_NODE, "-R -o status -p", "<node_state id='far' uname='far'/>", 107),
     ] {

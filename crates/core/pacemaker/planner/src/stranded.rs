@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use cib_status::{Held, History, Hold, NodeState, Selection, Subject, cluster_nodes, nodes};
+use cib_status::{Entry, Held, History, Hold, NodeState, Selection, Subject, cluster_nodes, nodes};
 use ha_xml::NodeRef;
 use pcmk_types::Task;
 use pcmk_types::key::clone_strip;
@@ -88,7 +88,9 @@ pub(crate) fn holds(cib: NodeRef<'_>, doubts: &Doubts, has_fencing: bool) -> Vec
             continue;
         };
         for (held, role) in [(Held::Start, "running"), (Held::Promotion, "promoted")] {
-            let histories = node.histories().filter(|it| is_stranded(cib, *it, held));
+            let histories = node
+                .histories()
+                .filter(|it| is_stranded(cib, *it, held) && !has_ended_elsewhere(cib, *it, held));
             let ids = histories.map(History::id).filter(|id| !exempt.contains(id));
             let ids: BTreeSet<String> = ids.map(|id| clone_strip(id).to_owned()).collect();
             holds.extend((!ids.is_empty()).then(|| Hold {
@@ -119,24 +121,40 @@ fn primitive<'a>(cib: NodeRef<'a>, id: &str) -> Option<NodeRef<'a>> {
 }
 
 /// Whether a history shows a role that another node must not take. It does not if another node has
-/// had that role since, as after a removal under a DC of another version.
+/// taken that role since, as after a removal under a DC of another version.
 fn is_stranded(cib: NodeRef<'_>, history: History<'_>, held: Held) -> bool {
     let is_promotion = held == Held::Promotion;
     let has_role = |it| may_be_active(it) && (!is_promotion || may_be_promoted(it));
     let is_local = history.is_fence_device() || history.is_connection();
-    let last = history.last_action().filter(|_| has_role(history) && !is_local);
-    let Some((last, primitive)) = last.zip(primitive(cib, clone_strip(history.id()))) else {
-        return false;
-    };
-    let end = if is_promotion { Task::Demote } else { Task::Stop };
-    let mut others = nodes(cib).filter_map(|node| node.history(history.id()));
-    let is_superseded = others.any(|other| {
-        let later = other.last_action().filter(|it| follows(*it, last));
+    let primitive = primitive(cib, clone_strip(history.id()));
+    has_role(history)
+        && !is_local
+        && primitive.is_some_and(|it| is_promotion || !has_several_instances(it))
+        && !later_histories(cib, history).any(has_role)
+}
+
+/// Whether another node has left the role since, so that a hold would only interrupt a restart. The
+/// stop that ends a migration does not count. No stop proves that the role has ended on this node.
+fn has_ended_elsewhere(cib: NodeRef<'_>, history: History<'_>, held: Held) -> bool {
+    let end = if held == Held::Promotion { Task::Demote } else { Task::Stop };
+    let source = history.last_action().and_then(Entry::migration_source);
+    later_histories(cib, history).any(|other| {
+        other.last_action().is_some_and(|it| it.task() == end)
+            && source.is_none_or(|source| other.node().is_none_or(|it| it.name() != source))
+    })
+}
+
+/// The resource's histories on other nodes whose last action is later, except those with a failed probe.
+fn later_histories<'a>(
+    cib: NodeRef<'a>,
+    history: History<'a>,
+) -> impl Iterator<Item = History<'a>> {
+    nodes(cib).filter_map(move |node| node.history(history.id())).filter(move |other| {
+        let actions = other.last_action().zip(history.last_action());
         other.0.id() != history.0.id()
             && !other.entries().any(is_failed_probe)
-            && later.is_some_and(|it| has_role(other) || it.task() == end)
-    });
-    (is_promotion || !has_several_instances(primitive)) && !is_superseded
+            && actions.is_some_and(|(later, last)| follows(later, last))
+    })
 }
 
 /// Whether a primitive is in a bundle, or in a clone whose `clone-max` is not 1.
@@ -155,6 +173,10 @@ mod tests {
 
     const CONNECTION: &str = "<primitive id='far' class='ocf' provider='pacemaker' type='remote'/>";
     const DB: &str = "<primitive id='db' class='lsb' type='db'/>";
+    const STOPPED_LATER: (&str, &str) = (
+        "'monitor' transition-key='1:2:0:x' rc-code='7'",
+        "'stop' transition-key='1:4:0:x' rc-code='0'",
+    );
 
     /// `db` has started on `far` in transition 3, and the connection has stopped since.
     fn cib(changes: &[(&str, &str)]) -> Document {
@@ -190,17 +212,14 @@ mod tests {
     fn a_resource_on_a_removed_node_is_not_started_elsewhere() {
         let (configured, cloned) =
             (format!("{CONNECTION}{DB}"), format!("<clone id='c'>{DB}</clone>"));
-        let stopped_later = (
-            "'monitor' transition-key='1:2:0:x' rc-code='7'",
-            "'stop' transition-key='1:4:0:x' rc-code='0'",
-        );
-        let failed_later = (stopped_later.0, "'monitor' transition-key='1:4:7:x' rc-code='1'");
+        let failed_later = (STOPPED_LATER.0, "'monitor' transition-key='1:4:7:x' rc-code='1'");
         let single = cloned.replace(
             "</clone>",
             "<meta_attributes id='m'><nvpair id='n' name='clone-max' value='1'/></meta_attributes>\
              </clone>",
         );
-        for changes in [&[][..], &[failed_later], &[(DB, &single)]] {
+        let migrated = ("'start'", "'migrate_from' migrate_source='n2'");
+        for changes in [&[][..], &[failed_later], &[(DB, &single)], &[migrated, STOPPED_LATER]] {
             assert_eq!(held(changes), [Held::Start], "{changes:?}");
         }
         assert_eq!(held(&[(DB, &cloned), ("'start'", "'promote'")]), [Held::Promotion]);
@@ -209,7 +228,7 @@ mod tests {
             (DB, &cloned),
             ("'stop'", "'start'"),
             ("'start'", "'stop'"),
-            stopped_later,
+            STOPPED_LATER,
         ] {
             assert_eq!(held(&[change]), [], "{change:?}");
         }
@@ -265,6 +284,7 @@ mod tests {
         for (changes, has_fencing, expected) in [
             (&[][..], true, Removal::Unsafe),
             (&[], false, Removal::Safe),
+            (&[STOPPED_LATER], true, Removal::Unsafe),
             (&[("'start'", "'stop'")], true, Removal::Safe),
             (&[connected], true, Removal::Draining),
             (&[("remote_node='true'", "expected='down'")], true, Removal::Unsafe),

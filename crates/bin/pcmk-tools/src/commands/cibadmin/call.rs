@@ -47,7 +47,8 @@ pub(super) fn execute(
         user: user.filter(|_| !shows_access),
         ..Call::new(operation)
     };
-    if !modifiers.force {
+    // `--delete-all` always needs `--force`, so that option shows no consent there.
+    if !modifiers.force || call.options.contains(CallOptions::MULTIPLE) {
         only_records::check(&mut cib, call)?;
     }
     let preview = if operation == Operation::Upgrade { upgrade_copy(&mut cib, call) } else { None };

@@ -19,9 +19,9 @@ pub(super) enum CibadminError {
     )]
     PartialErase,
     #[error(
-        "cibadmin: Resources may be active on node {0}, and erasing its history could start them a \
-         second time. If the node is off, run `stonith_admin --confirm {0}` first. Use --force to \
-         erase the history anyway."
+        "cibadmin: Resources may be active on node {0}, and removing it or its history could start \
+         them a second time. If the node is off, run `stonith_admin --confirm {0}` first. To go \
+         ahead anyway, use --force with --delete or --replace."
     )]
     MayBeActive(String),
     #[error("cibadmin: This command needs input: use --xml-file, --xml-text or --xml-pipe")]

@@ -60,7 +60,7 @@ const MODIFIERS: &[Opt] = &[
     Opt::new(
         "force",
         'f',
-        "Confirm --erase, --delete-all, --upgrade, or erasing an absent node's history",
+        "Confirm --erase, --delete-all, --upgrade, or the removal of a lost node's records",
     ),
     Opt::new("timeout", 't', "How long to wait for the result (default: 30)").takes("SECONDS"),
     Opt::new(

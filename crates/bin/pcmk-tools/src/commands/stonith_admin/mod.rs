@@ -95,7 +95,9 @@ fn warn_if_unknown(target: &str) {
         let cluster =
             sched_model::Cluster::unpack_with_options(&cib, crate::planning::unpack_options())
                 .ok()?;
-        sender.send(cluster.node_named(&name).is_some()).ok()
+        let has_state =
+            cib_status::nodes(cib.root()).any(|it| it.name().eq_ignore_ascii_case(&name));
+        sender.send(has_state || cluster.node_named(&name).is_some()).ok()
     });
     if receiver.recv_timeout(LOOKUP_TIMEOUT) == Ok(false) {
         crate::print::print_error(&format!(
