@@ -17,7 +17,8 @@ pub(super) fn check(cib: &mut CibSource, call: Call<'_>) -> Result<(), CibadminE
         Some(Operation::Replace) => false,
         _ => return Ok(()),
     };
-    let is_relevant = |it| matches!(it, "status" | "all") || it == "nodes" && is_delete;
+    let is_relevant =
+        |it| matches!(it, "status" | "all") || is_delete && matches!(it, "nodes" | "configuration");
     let has_xpath = call.options.contains(CallOptions::XPATH);
     if !cib.is_live() || !(has_xpath || call.section.is_none_or(is_relevant)) {
         return Ok(());
