@@ -42,6 +42,28 @@ fn a_value_that_a_template_or_a_rule_overrides_draws_a_warning() {
 }
 
 #[test]
+fn a_deleted_resource_leaves_its_tags() {
+    let file = place();
+    for place in [&live_copy(&file), &file] {
+        let dummy =
+            |id| format!("<primitive id='{id}' class='ocf' provider='pacemaker' type='Dummy'/>");
+        create(place, "resources", &format!("<group id='tg'>{}</group>", dummy("t1")));
+        create(place, "resources", &dummy("t2"));
+        create(
+            place,
+            "configuration",
+            "<tags><tag id='both'><obj_ref id='t1'/><obj_ref id='t2'/></tag>\
+             <tag id='only'><obj_ref id='tg'/></tag></tags>",
+        );
+        warnings(place, "-D -r tg -t group");
+        let stored = place.run("cibadmin", &words("-Q -o configuration"), "").out;
+        for (id, count) in [("tg", 0), ("t1", 0), ("only", 0), ("both", 1), ("t2", 2)] {
+            assert_eq!(stored.matches(&format!("id=\"{id}\"")).count(), count, "{id}: {stored}");
+        }
+    }
+}
+
+#[test]
 fn the_utilization_of_a_clone_is_stored_in_its_primitive() {
     let place = place();
     let stored = || place.run("cibadmin", &words("-Q -A //primitive/utilization/nvpair"), "").out;

@@ -1,6 +1,7 @@
 //! `--set-property` and `--delete`, which address a resource by its element's name and ID.
 
-use ha_xml::Document;
+use ha_xml::patchset::{self, AttrOrder};
+use ha_xml::{Document, NodeId, NodeRef};
 use pcmk_types::codes::ReturnCode;
 
 use super::args::Args;
@@ -37,8 +38,42 @@ pub(super) fn delete(
         });
     };
     check_deletable(session, element, resource)?;
+    if let Some(patch) = deletion_with_tags(session, resource) {
+        return Ok(session.patch_cib(patch.root())?);
+    }
     let pattern = new_element(element, &[("id", resource)])?;
     Ok(session.update_cib("cib_delete", RESOURCES, pattern.root())?)
+}
+
+/// If tags name a resource or its members, returns a patch that deletes it from them too. The
+/// scheduler would otherwise ignore the constraints of those tags for the remaining resources.
+fn deletion_with_tags(session: &Session, id: &str) -> Option<Document> {
+    let definition = session.stored_definition(id)?;
+    let is_deleted = |reference: &NodeRef<'_>| {
+        let mut deleted = std::iter::once(definition).chain(definition.descendants());
+        deleted.any(|it| it.xml_id().is_some() && it.xml_id() == reference.xml_id())
+    };
+    let stored = session.stored();
+    let mut removals: Vec<NodeId> = Vec::new();
+    for tag in stored.root().child("configuration")?.child("tags")?.elements() {
+        // The schema allows no empty tag.
+        match tag.elements().all(|it| is_deleted(&it)) {
+            true => removals.push(tag.id()),
+            false => removals.extend(tag.elements().filter(is_deleted).map(NodeRef::id)),
+        }
+    }
+    if removals.is_empty() {
+        return None;
+    }
+    let mut changed = stored.snapshot();
+    for element in removals.into_iter().chain([definition.id()]) {
+        changed.remove(element).ok()?;
+    }
+    let mut patch = patchset::diff(stored, &changed, AttrOrder::Ignored)?;
+    // Without a version, the patch applies even if the status has changed since the query.
+    let version = patch.root().child("version")?.id();
+    patch.remove(version).ok()?;
+    Some(patch)
 }
 
 /// Refuses a delete that would leave a configured resource in place. The CIB manager reports

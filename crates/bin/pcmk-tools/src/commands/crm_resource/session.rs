@@ -77,6 +77,10 @@ impl Session {
         self.stored_definition(&def.id).map_or(&def.element, NodeRef::name)
     }
 
+    pub(super) fn stored(&self) -> &Document {
+        &self.stored
+    }
+
     /// The element with this ID in the stored `resources` section.
     pub(super) fn stored_definition(&self, id: &str) -> Option<NodeRef<'_>> {
         let resources = self.stored.root().child("configuration")?.child("resources")?;
@@ -108,6 +112,13 @@ impl Session {
         let options = CallOptions::SYNC_CALL;
         let call =
             Call { section: Some(section), data: Some(data), options, ..Call::new(operation) };
+        check_reply(&self.cib.call(call))
+    }
+
+    /// Applies several changes in one update. `cluster` is not updated.
+    pub(super) fn patch_cib(&mut self, patch: NodeRef<'_>) -> Result<(), ReturnCode> {
+        let options = CallOptions::SYNC_CALL;
+        let call = Call { data: Some(patch), options, ..Call::new("cib_apply_diff") };
         check_reply(&self.cib.call(call))
     }
 
