@@ -31,6 +31,7 @@ fn the_record_of_an_active_resource_on_an_absent_node_is_erased_only_by_force() 
         ("start", LOST_NODE, "-D -A //node_state[last()]/lrm", "", 107),
         ("start", LOST_NODE, "-d -f -A //lrm", "", 107),
         ("start", LOST_NODE, "-D -o nodes -p", "<node uname='far'/>", 107),
+        ("start", LOST_NODE, "-D -o configuration -p", "<node uname='far'/>", 107),
         ("start", LOST_NODE, "-R -o status -p", "<status/>", 107),
         ("start", LOST_NODE, "-R -o status -p", "<node_state id='far' uname='far'/>", 107),
     ] {

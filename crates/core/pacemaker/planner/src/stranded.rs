@@ -90,7 +90,7 @@ pub(crate) fn holds(cib: NodeRef<'_>, doubts: &Doubts, has_fencing: bool) -> Vec
         for (held, role) in [(Held::Start, "running"), (Held::Promotion, "promoted")] {
             let histories = node
                 .histories()
-                .filter(|it| is_stranded(cib, *it, held) && !has_ended_elsewhere(cib, *it, held));
+                .filter(|it| is_stranded(cib, *it, held) && !has_moved(cib, *it, held));
             let ids = histories.map(History::id).filter(|id| !exempt.contains(id));
             let ids: BTreeSet<String> = ids.map(|id| clone_strip(id).to_owned()).collect();
             holds.extend((!ids.is_empty()).then(|| Hold {
@@ -120,28 +120,30 @@ fn primitive<'a>(cib: NodeRef<'a>, id: &str) -> Option<NodeRef<'a>> {
     all.find(|element| element.is("primitive") && element.xml_id() == Some(id))
 }
 
-/// Whether a history shows a role that another node must not take. It does not if another node has
-/// taken that role since, as after a removal under a DC of another version.
+/// Whether a history shows a role that another node must not take.
 fn is_stranded(cib: NodeRef<'_>, history: History<'_>, held: Held) -> bool {
-    let is_promotion = held == Held::Promotion;
-    let has_role = |it| may_be_active(it) && (!is_promotion || may_be_promoted(it));
     let is_local = history.is_fence_device() || history.is_connection();
     let primitive = primitive(cib, clone_strip(history.id()));
-    has_role(history)
+    has_role(history, held)
         && !is_local
-        && primitive.is_some_and(|it| is_promotion || !has_several_instances(it))
-        && !later_histories(cib, history).any(has_role)
+        && primitive.is_some_and(|it| held == Held::Promotion || !has_several_instances(it))
 }
 
-/// Whether another node has left the role since, so that a hold would only interrupt a restart. The
-/// stop that ends a migration does not count. No stop proves that the role has ended on this node.
-fn has_ended_elsewhere(cib: NodeRef<'_>, history: History<'_>, held: Held) -> bool {
+fn has_role(history: History<'_>, held: Held) -> bool {
+    may_be_active(history) && (held != Held::Promotion || may_be_promoted(history))
+}
+
+/// Whether another node has had the role since, as after a removal under a DC of another version.
+/// A hold would then prevent nothing but a restart.
+fn has_moved(cib: NodeRef<'_>, history: History<'_>, held: Held) -> bool {
     let end = if held == Held::Promotion { Task::Demote } else { Task::Stop };
+    // A migration ends with a stop on its source, although the resource has not returned there.
     let source = history.last_action().and_then(Entry::migration_source);
-    later_histories(cib, history).any(|other| {
+    let has_left_role = |other: History<'_>| {
         other.last_action().is_some_and(|it| it.task() == end)
             && source.is_none_or(|source| other.node().is_none_or(|it| it.name() != source))
-    })
+    };
+    later_histories(cib, history).any(|other| has_role(other, held) || has_left_role(other))
 }
 
 /// The resource's histories on other nodes whose last action is later, except those with a failed probe.
@@ -281,8 +283,10 @@ mod tests {
     #[test]
     fn a_state_that_records_an_active_resource_is_not_removed() {
         let (configured, connected) = (format!("{CONNECTION}{DB}"), ("in_ccm='0'", "in_ccm='5'"));
+        let found_later = (STOPPED_LATER.0, "'monitor' transition-key='1:4:7:x' rc-code='0'");
         for (changes, has_fencing, expected) in [
             (&[][..], true, Removal::Unsafe),
+            (&[found_later], true, Removal::Unsafe),
             (&[], false, Removal::Safe),
             (&[STOPPED_LATER], true, Removal::Unsafe),
             (&[("'start'", "'stop'")], true, Removal::Safe),
