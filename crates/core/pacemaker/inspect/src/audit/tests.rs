@@ -182,7 +182,15 @@ fn a_failure_is_predicted_with_votes_that_were_changed_at_run_time() {
 
 /// The findings for two running nodes, with `absent` further ones in the node list.
 fn quorum_findings(absent: u32, options: &[(&str, &str)], state: Option<(u32, &[u32])>) -> String {
-    let master_wins = options.contains(&("device.master_wins", "on"));
+    quorum_findings_with_master_wins(absent, options, state, &[])
+}
+
+fn quorum_findings_with_master_wins(
+    absent: u32,
+    options: &[(&str, &str)],
+    state: Option<(u32, &[u32])>,
+    master_wins: &[u32],
+) -> String {
     let entry = |id: u32| (format!("nodelist.node.{}.nodeid", id - 1), id.to_string());
     let options = options.iter().map(|(key, value)| (format!("quorum.{key}"), (*value).into()));
     let settings = (1..=2 + absent).map(entry).chain(options).collect();
@@ -191,7 +199,7 @@ fn quorum_findings(absent: u32, options: &[(&str, &str)], state: Option<(u32, &[
         let votequorum = state.map(|(quorum, nodes)| VotequorumFacts {
             quorum,
             without_device_vote: nodes.iter().copied().collect(),
-            master_wins: [1, 2].into_iter().filter(|_| master_wins).collect(),
+            master_wins: master_wins.iter().copied().collect(),
             local_node,
         });
         NodeFacts { corosync: corosync.clone(), votequorum, ..NodeFacts::default() }
@@ -205,9 +213,12 @@ fn fatal_failures(found: &str) -> [bool; 2] {
 
 #[test]
 fn with_master_wins_the_vote_for_one_survivor_keeps_quorum() {
-    let device = [("device.model", "net"), ("device.votes", "1"), ("device.master_wins", "on")];
-    for (options, fatal) in [(&device[..2], [true; 2]), (&device, [true, false])] {
-        let found = quorum_findings(1, options, Some((3, &[2])));
+    let device = [("device.model", "net"), ("device.votes", "1")];
+    // Only n1 has the device's vote, so only its own flag matters.
+    let cases =
+        [(&[][..], [true; 2]), (&[1, 2], [true, false]), (&[1], [true, false]), (&[2], [true; 2])];
+    for (master_wins, fatal) in cases {
+        let found = quorum_findings_with_master_wins(1, &device, Some((3, &[2])), master_wins);
         assert_eq!(fatal_failures(&found), fatal, "{found}");
     }
 }

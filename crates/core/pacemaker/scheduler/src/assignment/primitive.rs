@@ -299,18 +299,20 @@ impl Assigner<'_> {
 
     /// [SCHED-54] Whether a disconnected remote node runs no resources, and either was fenced or
     /// its connection has a fail count. Resources that were assigned to such a node would be down
-    /// during every attempt to connect.
+    /// during every attempt to connect. A guest's return depends only on its virtual machine.
     fn may_fail_to_connect(&mut self, connection: RscIdx, node: NodeIdx) -> bool {
+        if !self.cluster.verdict.is_planned {
+            return false;
+        }
+        if self.cluster.is_guest(node) {
+            return self.is_blocked_guest(node);
+        }
         // [PLAN-14] Without fencing, every disconnected remote node is unseen.
         let is_unreachable = self.cluster.verdict.unreachable.contains(&*self.cluster[node].name);
         let is_empty =
             (is_unreachable || !self.cluster[node].unseen) && self.cluster[node].running.is_empty();
         let is_connected = self.cluster[node].online && !self.cluster[node].remote_was_fenced;
-        let is_exempt = is_connected || self.cluster.is_guest(node);
-        if self.cluster.verdict.is_planned && self.is_blocked_guest(node) {
-            return true;
-        }
-        if !self.cluster.verdict.is_planned || !is_empty || is_exempt {
+        if !is_empty || is_connected {
             return false;
         }
         let mut hosts = self.cluster.node_order.clone().into_iter();

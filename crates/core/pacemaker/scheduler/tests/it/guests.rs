@@ -226,3 +226,17 @@ fn a_resource_leaves_the_guest_of_a_blocked_machine_once_it_is_known_to_be_stopp
         assert_eq!(has(&small, "app_start_0"), moves, "{:?}", small.actions());
     }
 }
+
+/// [SCHED-50]
+#[test]
+fn a_resource_avoids_the_disconnected_guest_of_a_machine_that_is_active_twice() {
+    let small = with_fencing(without_probes(2))
+        .primitive("vm", &[("remote-node", "guest"), ("multiple-active", "block")], "")
+        .primitive("app", &[], "")
+        .constraint(&location("app", "guest", "100"))
+        .ran(0, "vm", "start", 0)
+        .ran(1, "vm", "start", 0)
+        .status(PLANNED);
+    assert!(has(&small, "app_start_0"), "{:?}", small.actions());
+    assert!(!has(&small, "app_start_0 guest"), "{:?}", small.actions());
+}
