@@ -295,14 +295,14 @@ impl Cluster {
     }
 
     /// [MIGRATE-12] Whether a migration's target is idle, or gets a probe in this transition that
-    /// expects to find nothing.
+    /// expects to find nothing. So does the probe of a claim, because the source counts as active.
     fn is_presumed_empty(&self, rsc: &str, target: NodeIdx) -> bool {
         let node = &self[target];
         let mut entries =
             self.histories.for_resource(&node.name, rsc).flat_map(RscHistory::entries);
         let is_probed = !(node.is_remote() || node.pending || node.unclean);
         self.verdict.is_planned
-            && entries.next().is_none()
+            && entries.all(|entry| self.histories[entry].claim().is_some())
             && (is_probed || self.verdict.idle_nodes.contains(&*node.name))
     }
 

@@ -3,7 +3,7 @@
 use pcmk_types::Task;
 use sched_model::{ActionIdx, Cluster, NodeIdx, OrderingFlags, Role, RscFlags, RscIdx};
 
-use crate::common::remote::{is_known_to_be_down, is_readdressed, keeps_its_host};
+use crate::common::remote::{is_known_to_be_down, is_readdressed, keeps_its_host, precedes_move};
 use crate::common::resources::{is_blocked, member_task};
 use crate::constraints::{AddOrderings, Endpoint, Orderings};
 
@@ -79,6 +79,17 @@ impl RemoteOrderer<'_> {
                         self.order_before(remote, Task::Start, other, OrderingFlags::ORDERED);
                     }
                 }
+            }
+            if precedes_move(self.cluster, idx, remote) {
+                for task in [Task::MigrateTo, Task::Stop] {
+                    let (first, then) = (Endpoint::of_action(idx), Endpoint::of_task(remote, task));
+                    self.add_order(
+                        first,
+                        then,
+                        OrderingFlags::ORDERED | OrderingFlags::GUEST_ALLOWED,
+                    );
+                }
+                continue;
             }
             match self.cluster[remote].container {
                 Some(container) => self.order_on_guest(idx, remote, container, node),

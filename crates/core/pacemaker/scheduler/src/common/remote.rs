@@ -95,6 +95,21 @@ pub(crate) fn keeps_its_host(cluster: &Cluster, node: NodeIdx) -> bool {
         && cluster[node].running.iter().any(|rsc| is_blocked(cluster, *rsc))
 }
 
+/// [SCHED-152] Whether an action is the probe of an active resource, and its node's working
+/// connection moves to another host. That probe may queue behind an action of a previous DC.
+pub(crate) fn precedes_move(cluster: &Cluster, idx: ActionIdx, connection: RscIdx) -> bool {
+    let action = &cluster.actions[idx];
+    let Some((rsc, node)) = action.rsc.zip(action.node) else { return false };
+    let moves = |host| cluster[connection].assigned_node().is_some_and(|next| next != host);
+    cluster.verdict.is_planned
+        && action.task == Task::Monitor
+        && !action.is_recurring()
+        && cluster[rsc].running_on.contains(&node)
+        && !(cluster[node].unclean || cluster[node].remote_requires_reset)
+        && !is_known_to_be_down(cluster, connection)
+        && matches!(cluster[connection].running_on[..], [host] if moves(host))
+}
+
 /// A resource's newest action for a task, if it belongs in the graph.
 pub(crate) fn scheduled_action(cluster: &Cluster, rsc: RscIdx, task: &Task) -> Option<ActionIdx> {
     cluster.latest_action(rsc, task, None).filter(|idx| belongs_in_graph(cluster, *idx))

@@ -7,7 +7,7 @@ use sched_model::{ActionFlags, ActionIdx, NodeIdx};
 use transition::{Action, ActionHeader, TargetNode};
 
 use super::{GraphBuilder, Route};
-use crate::common::remote::{is_known_to_be_down, keeps_its_host};
+use crate::common::remote::{is_known_to_be_down, keeps_its_host, precedes_move};
 
 impl GraphBuilder<'_> {
     pub(super) fn graph_action(&mut self, idx: ActionIdx, route: Route) -> Action {
@@ -94,10 +94,10 @@ impl GraphBuilder<'_> {
     }
 
     /// The cluster node through whose connection an action on a remote node is executed. If the
-    /// connection moves, actions that take a resource down use the old host, and the others the new
+    /// connection moves, the actions that precede the move use the old host, and the others the new
     /// one.
-    fn router_of(&self, action: ActionIdx) -> Option<NodeIdx> {
-        let action = &self.cluster.actions[action];
+    fn router_of(&self, idx: ActionIdx) -> Option<NodeIdx> {
+        let action = &self.cluster.actions[idx];
         let node = action.node.filter(|node| self.cluster[*node].is_remote())?;
         if action.task == Task::Stonith {
             return None;
@@ -119,7 +119,8 @@ impl GraphBuilder<'_> {
             _ => action.task.clone(),
         };
         let before = [Task::Cancel, Task::Stop, Task::Demote, Task::MigrateFrom, Task::MigrateTo];
-        let on_old = before.iter().any(|name| task.eq_ignore_case(name));
+        let on_old = before.iter().any(|name| task.eq_ignore_case(name))
+            || precedes_move(self.cluster, idx, connection);
         if old_host == new_host || (on_old && !migrating) { Some(old_host) } else { Some(new_host) }
     }
 

@@ -1,5 +1,6 @@
 //! Migrations that were interrupted, or that cannot be executed.
 
+use crate::claims::claim;
 use crate::cluster::{TestCluster, entry, primitive};
 use crate::orders::{assert_sequence, is_sequence};
 use crate::planned::{FAR, PLANNED, collective, connection, without_probes};
@@ -46,6 +47,13 @@ fn a_resource_is_recovered_if_the_probe_misses_it_on_its_target() {
     assert_eq!(left_for_a_rebooted_node("start", "").actions(), ["vm_monitor_0 two"]);
     let sequence = ["vm_monitor_0", "top_stop_0", "vm_stop_0", "vm_start_0", "top_start_0"];
     assert_sequence(&left_for_a_rebooted_node("start", PLANNED), &sequence);
+}
+
+/// [MIGRATE-12]
+#[test]
+fn a_claim_on_the_target_does_not_let_a_dependent_start_before_the_recovery() {
+    let small = left_for_a_rebooted_node("stop", PLANNED).history(1, claim("vm"));
+    assert_sequence(&small, &["vm_monitor_0", "vm_stop_0", "vm_start_0", "top_start_0"]);
 }
 
 /// [MIGRATE-12] A probe on node one has replaced the entry that followed the migration.
@@ -409,4 +417,26 @@ fn an_unmanaged_member_blocks_the_stop_after_a_failed_migration() {
         .ran(0, "app", "start", 0)
         .status(PLANNED);
     assert!(!does(&small, "vm_stop_0"), "{:?}", small.actions());
+}
+
+/// [SCHED-152]
+#[test]
+fn a_connection_migrates_after_the_probe_of_a_claim_on_its_node() {
+    let small = cluster(2)
+        .resource(FAR)
+        .primitive("db", &[("resource-stickiness", "9")], "")
+        .constraint(&ban("far", "one"))
+        .history(0, connection("far", "start", 0))
+        .ran(0, "db", "monitor", 7)
+        .ran(1, "db", "monitor", 7)
+        .status(&format!(
+            "<node_state id='far' uname='far' remote_node='true' in_ccm='true'><lrm id='far'>\
+             <lrm_resources>{}</lrm_resources></lrm></node_state>{PLANNED}",
+            claim("db")
+        ));
+    assert_sequence(&small, &["db_monitor_0", "far_migrate_to_0", "far_migrate_from_0"]);
+    let plan = small.plan();
+    let mut headers = plan.graph().synapses.iter().map(|it| &it.actions[0].header);
+    let probe = headers.find(|it| &*it.key == "db_monitor_0").unwrap();
+    assert_eq!(probe.router.as_deref(), Some("one"));
 }

@@ -414,6 +414,7 @@ const RARE_SITUATIONS: &[(u64, &str)] = &[
     (287_561, "[CLAIM-18] a resource is deleted between a refresh and its probe"),
     (209_875, "[SCHED-56] a node is fenced while a cloned group starts"),
     (355_332, "[SCHED-39] the ban of a dependent moves its prerequisite"),
+    (406_336, "[SCHED-152] a new DC moves a connection during a stop on its node"),
     (50_767_073_226, "the only other member runs no Pacemaker, so a fencing fails"),
     (50_767_073_531, "[CLAIM-10] a start outlives the executor and the controller"),
     (50_767_074_748, "[SCHED-61] a stop is blocked with remove-after-stop"),
@@ -510,6 +511,13 @@ regression_seeds!(
 #[test]
 fn a_guest_arrives_on_a_node_whose_pacemaker_has_shut_down() {
     let case = super::moves::migration(241_567);
+    assert_eq!(verdict(&case, &case.config), None);
+}
+
+/// [MIGRATE-12]
+#[test]
+fn no_dependent_starts_after_a_migration_to_a_refreshed_target() {
+    let case = super::moves::migration(266_022);
     assert_eq!(verdict(&case, &case.config), None);
 }
 
