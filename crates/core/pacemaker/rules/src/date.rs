@@ -7,6 +7,7 @@ use pcmk_types::codes::ReturnCode;
 use pcmk_types::number::integer;
 use pcmk_types::time::Time;
 
+use crate::date_spec::{DateSpec, FIELD_NAMES};
 use crate::value::range;
 use crate::{Findings, RuleInput};
 
@@ -118,28 +119,27 @@ impl DateExpression<'_, '_> {
                  be removed in a future release of Pacemaker"
             ));
         }
-        for (name, value) in date_fields(self.input.now) {
+        let mut parsed = DateSpec::default();
+        let now = self.input.now;
+        for (field, name) in FIELD_NAMES.into_iter().enumerate() {
             let Some(text) = spec.attr(name).filter(|_| has_moon || name != "moon") else {
                 continue;
             };
-            let Some((low, high)) = range(text) else {
-                if self.input.feature_set.ignores_invalid_input() {
+            match range(text) {
+                Some((low, high)) => parsed.limit(field, low, high),
+                // As in Pacemaker, the fields after one that does not match are not reported.
+                None if parsed.compare(now) != ReturnCode::OK => {}
+                None if self.input.feature_set.ignores_invalid_input() => {
                     self.reject(&format!("'{text}' is not a valid range of {name}"), String::new());
-                    break;
+                    return ReturnCode::UNDETERMINED;
                 }
-                self.findings.error(format!(
+                None => self.findings.error(format!(
                     "Ignoring date_spec {id} attribute {name} because '{text}' is not a valid range"
-                ));
-                continue;
-            };
-            if low.is_some_and(|low| value < low) {
-                return ReturnCode::BEFORE_RANGE;
-            }
-            if high.is_some_and(|high| value > high) {
-                return ReturnCode::AFTER_RANGE;
+                )),
             }
         }
-        ReturnCode::OK
+        self.findings.spec_changes_at(parsed.next_change(now));
+        parsed.compare(now)
     }
 
     /// The end of a range that is given as `start` plus a `duration` element.
@@ -219,51 +219,5 @@ impl DateExpression<'_, '_> {
         self.findings
             .warn(format!("Treating date_expression {} as not passing because {reason}", self.id));
         ReturnCode::UNDETERMINED
-    }
-}
-
-/// The fields of a time under their `date_spec` names, in the order of evaluation.
-fn date_fields(time: Time) -> [(&'static str, i64); 11] {
-    let (year, month, day) = time.gregorian();
-    let (hour, minute, second) = time.time_of_day();
-    let (_, year_day) = time.ordinal();
-    let week = time.iso_week();
-    [
-        ("years", year.cast_unsigned().into()),
-        ("months", month.into()),
-        ("monthdays", day.into()),
-        ("hours", hour.into()),
-        ("minutes", minute.into()),
-        ("seconds", second.into()),
-        ("yeardays", year_day.into()),
-        ("weekyears", week.year.cast_unsigned().into()),
-        ("weeks", week.week.into()),
-        ("weekdays", week.weekday.into()),
-        ("moon", phase_of_the_moon(year, year_day).into()),
-    ]
-}
-
-/// The phase from 0 (new moon) to 7, where 4 is the full moon. This is NetHack's approximation,
-/// from the year's epact in the 19-year cycle and phases of about 22/6 days.
-fn phase_of_the_moon(year: i32, year_day: u32) -> u32 {
-    let golden = year.cast_unsigned() % 19 + 1;
-    let epact = match (11 * golden + 18) % 30 {
-        25 if golden > 11 => 26,
-        24 => 25,
-        other => other,
-    };
-    ((year_day + epact) * 6 + 11) % 177 / 22 % 8
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn moon() {
-        // Full moon on 2024-02-24 and 2024-12-15, new moon on 2024-03-10.
-        assert_eq!(phase_of_the_moon(2024, 55), 4);
-        assert_eq!(phase_of_the_moon(2024, 350), 4);
-        assert_eq!(phase_of_the_moon(2024, 71), 0);
     }
 }

@@ -25,18 +25,22 @@ pub struct ConfigIssue {
 /// The configuration problems and the next change time, accumulated over any number of evaluations.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Findings {
-    /// The earliest known time at which the result of an evaluated rule changes [RULE-6].
+    /// The earliest time at which an evaluated date range begins or ends [RULE-6].
     pub next_change: Option<Time>,
+    /// The earliest time at which the result of an evaluated `date_spec` may change. It is separate,
+    /// because Pacemaker's graphs omit it.
+    pub next_spec_change: Option<Time>,
     /// The distinct problems, in the order in which they were found.
     pub issues: Vec<ConfigIssue>,
 }
 
 impl Findings {
     pub(crate) fn changes_at(&mut self, time: Time) {
-        let earlier = |known: Time| time.compare(known) == Ordering::Less;
-        if self.next_change.is_none_or(earlier) {
-            self.next_change = Some(time);
-        }
+        keep_earlier(&mut self.next_change, time);
+    }
+
+    pub(crate) fn spec_changes_at(&mut self, time: Time) {
+        keep_earlier(&mut self.next_spec_change, time);
     }
 
     pub(crate) fn warn(&mut self, text: String) {
@@ -71,6 +75,12 @@ impl Findings {
         if self.issues.len() < MAX_ISSUES && !self.issues.contains(&issue) {
             self.issues.push(issue);
         }
+    }
+}
+
+fn keep_earlier(known: &mut Option<Time>, time: Time) {
+    if known.is_none_or(|known| time.compare(known) == Ordering::Less) {
+        *known = Some(time);
     }
 }
 

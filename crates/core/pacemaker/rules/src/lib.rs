@@ -36,6 +36,7 @@ mod agent;
 mod attribute;
 mod date;
 mod date_check;
+mod date_spec;
 mod evaluate;
 mod findings;
 mod input;

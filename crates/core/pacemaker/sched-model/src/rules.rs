@@ -11,7 +11,31 @@ use crate::attr_map::{Attrs, get_attr};
 use crate::report::Reports;
 
 /// The earliest time at which the result of an evaluated rule changes, in seconds since the epoch.
-pub type NextRuleChange = Cell<Option<i64>>;
+#[derive(Clone, Debug, Default)]
+pub struct NextRuleChange {
+    of_range: Cell<Option<i64>>,
+    of_spec: Cell<Option<i64>>,
+}
+
+impl NextRuleChange {
+    pub fn get(&self) -> Option<i64> {
+        self.of_range.get().into_iter().chain(self.of_spec.get()).min()
+    }
+
+    /// The time as Pacemaker calculates it.
+    pub fn without_date_specs(&self) -> Option<i64> {
+        self.of_range.get()
+    }
+
+    fn add(&self, findings: &Findings, now: i64) {
+        for (known, found) in
+            [(&self.of_range, findings.next_change), (&self.of_spec, findings.next_spec_change)]
+        {
+            let found = found.map(Time::epoch_s).filter(|time| *time > now);
+            known.set(known.get().into_iter().chain(found).min());
+        }
+    }
+}
 
 /// The inputs of a rule's evaluation, and the destinations of its side effects.
 #[derive(Debug, Clone, Copy, Default)]
@@ -102,11 +126,8 @@ fn evaluate_with(
     if let Some(reports) = context.reports {
         reports.add_rule_findings(&findings);
     }
-    if let (Some(next_change), Some(next)) = (context.next_change, findings.next_change) {
-        let next = next.epoch_s();
-        if next > context.now && next_change.get().is_none_or(|earliest| earliest > next) {
-            next_change.set(Some(next));
-        }
+    if let Some(next_change) = context.next_change {
+        next_change.add(&findings, context.now);
     }
     is_satisfied
 }

@@ -169,8 +169,7 @@ pub fn unpack(
 
 /// How long the result of [`unpack()`] at `now_s` is valid, or `None` if it depends on no rule.
 ///
-/// The time at which a `date_spec` changes its result is not known, so it is at most until the next
-/// full minute.
+/// It is at most until the next full minute, which also covers a `date_spec` and a step of the clock.
 pub fn validity(section: NodeRef<'_>, findings: &Findings, now_s: i64) -> Option<Duration> {
     section.descendants().find(|element| element.is("rule"))?;
     let next_minute_s = 60 - now_s.rem_euclid(60);

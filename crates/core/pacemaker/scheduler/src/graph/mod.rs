@@ -243,6 +243,10 @@ fn settings(cluster: &Cluster) -> GraphSettings {
     let has_migration_limit =
         pcmk_types::number::integer(&migration_limit).is_some_and(|limit| limit > 0);
     let start_offset = if cluster.options.start_failure_fatal { "INFINITY" } else { "1" };
+    let rule_change = match cluster.verdict.is_planned {
+        true => cluster.next_rule_change.get(),
+        false => cluster.next_rule_change.without_date_specs(),
+    };
     GraphSettings {
         id: 1,
         cluster_delay: duration(&cluster::CLUSTER_DELAY),
@@ -252,7 +256,7 @@ fn settings(cluster: &Cluster) -> GraphSettings {
         failed_start_offset: Some(start_offset.into()),
         batch_limit: Some(option(&cluster::BATCH_LIMIT)),
         migration_limit: has_migration_limit.then_some(migration_limit),
-        recheck_by: cluster.recheck_by.into_iter().chain(cluster.next_rule_change.get()).min(),
+        recheck_by: cluster.recheck_by.into_iter().chain(rule_change).min(),
         valid_until: valid_until(cluster).filter(|_| cluster.verdict.is_planned),
     }
 }

@@ -27,6 +27,19 @@ fn a_date_rule_of_a_cluster_option_sets_the_next_run() {
     assert_eq!([NOW, NOW + 60, NOW + 121].map(recheck_by), [Some(NOW + 60), Some(NOW + 121), None]);
 }
 
+/// [RULE-6, CTRL-86]
+#[test]
+fn a_date_spec_sets_the_next_run_for_an_input_from_the_planner() {
+    let ban = "<rsc_location id='l' rsc='a'><rule id='r' score='-INFINITY'><date_expression id='d' \
+        operation='date_spec'><date_spec id='s' hours='23'/></date_expression></rule></rsc_location>";
+    for (planner, expected) in [("", None), (PLANNED, Some(NOW + 46 * 60 + 40))] {
+        let plan =
+            TestCluster::of(1).primitive("a", &[], "").constraint(ban).status(planner).plan();
+        let settings = &plan.graph().settings;
+        assert_eq!([settings.recheck_by, settings.valid_until], [expected; 2], "{planner}");
+    }
+}
+
 /// [SCHED-53, SCHED-151] Node two is lost, so the transition fences it.
 #[test]
 fn a_recovery_after_the_failure_timeout_is_followed_by_another_run() {
