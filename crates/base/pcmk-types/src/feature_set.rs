@@ -141,8 +141,8 @@ gates! {
     has_schema_3_9: (3, 16, 1),
     /// A node that the DC rejects can handle a join nack.
     has_join_nack: (3, 17, 0),
-    /// `in_ccm` and `crmd` in `node_state` are timestamps instead of words.
-    has_node_state_timestamps: (3, 18, 0),
+    /// Every node reads a timestamp as `in_ccm` of a `node_state`.
+    reads_node_state_timestamps: (3, 18, 0),
     /// The CIB manager supports transactions.
     has_transactions: (3, 19, 0),
 
@@ -183,6 +183,9 @@ gates! {
     rounds_failure_timeout: (3, 20, 0),
     /// The rules of parameters that nothing needs are not evaluated, and so cause no recheck.
     reads_parameters_on_demand: (3, 20, 0),
+    /// `in_ccm` and `crmd` in `node_state` are always timestamps. Pacemaker writes them from 3.18.0
+    /// on, but the agents and shells of a distribution with Pacemaker 2.1.5 read only words.
+    has_node_state_timestamps: (3, 20, 0),
     /// Tools have the defaults, messages and exit statuses of Pacemaker 3.0.0.
     has_tools_of_3_0_0: (3, 20, 0),
 
@@ -289,7 +292,8 @@ mod tests {
         check(FeatureSet::has_utf8_values, "3.11.0", "3.15.0");
         check(FeatureSet::has_full_secure_digest, "3.15.0", "3.16.0");
         check(FeatureSet::has_join_nack, "3.16.2", "3.17.0");
-        check(FeatureSet::has_node_state_timestamps, "3.17.4", "3.18.0");
+        check(FeatureSet::reads_node_state_timestamps, "3.17.4", "3.18.0");
+        check(FeatureSet::has_node_state_timestamps, "3.19.6", "3.20.0");
         check(FeatureSet::has_transactions, "3.18.0", "3.19.0");
         check(FeatureSet::has_current_escaping, "3.19.4", "3.19.5");
         check(FeatureSet::has_schema_3_10, "3.19.4", "3.19.5");

@@ -5,6 +5,7 @@
 
 mod ipc;
 mod remote;
+mod sbd_view;
 mod session;
 
 use std::collections::BTreeMap;
@@ -137,6 +138,7 @@ impl Clients {
         if is_trusted && name.is_some_and(is_daemon_name) {
             session.mark_as_daemon();
         }
+        session.is_sbd = name.is_some_and(sbd_view::is_sbd_name);
         let name = name.map_or_else(|| client.peer.pid.to_string(), str::to_string);
         self.registry.set_name(conn, &name);
     }
@@ -276,6 +278,8 @@ impl Clients {
         if self.remote.contains(conn) {
             return remote::send(conn, text, out);
         }
+        let translated = self.translate_for(conn, text);
+        let text = translated.as_deref().unwrap_or(text);
         let frame = match ipc_id {
             Some(id) => self.registry.response(conn, id, Flags::NONE, text.as_bytes()),
             None => self.registry.event(Flags::NONE, text.as_bytes()),
@@ -283,6 +287,11 @@ impl Clients {
         let frame = frame.inspect_err(|error| self.log_reply_error(conn, error, out))?;
         out.push(Output::Frame { conn, frame });
         Ok(())
+    }
+
+    /// A local client's own version of a message, if it needs one.
+    fn translate_for(&self, conn: Conn, text: &str) -> Option<String> {
+        self.sessions.get(&conn).filter(|it| it.is_sbd).and_then(|_| sbd_view::translate(text))
     }
 
     fn log_reply_error(&self, conn: Conn, error: &IpcError, out: &mut Outbox) {
@@ -338,7 +347,10 @@ impl Clients {
         match self.registry.event(Flags::NONE, text.as_bytes()) {
             Ok(frame) => {
                 for conn in local {
-                    out.push(Output::Frame { conn, frame: frame.clone() });
+                    match self.translate_for(conn, text) {
+                        Some(text) => self.notify_local(conn, &text, out),
+                        None => out.push(Output::Frame { conn, frame: frame.clone() }),
+                    }
                 }
             }
             Err(error) => out.log(Level::Warning, format!("Could not notify clients: {error}")),
@@ -369,14 +381,17 @@ impl Clients {
                 }
                 continue;
             }
-            match self.registry.event(Flags::NONE, text.as_bytes()) {
-                Ok(frame) => out.push(Output::Frame { conn, frame }),
-                Err(error) => {
-                    out.log(Level::Warning, format!("Could not notify a client: {error}"));
-                }
-            }
+            let translated = self.translate_for(conn, text);
+            self.notify_local(conn, translated.as_deref().unwrap_or(text), out);
         }
         evicted
+    }
+
+    fn notify_local(&mut self, conn: Conn, text: &str, out: &mut Outbox) {
+        match self.registry.event(Flags::NONE, text.as_bytes()) {
+            Ok(frame) => out.push(Output::Frame { conn, frame }),
+            Err(error) => out.log(Level::Warning, format!("Could not notify a client: {error}")),
+        }
     }
 
     /// Makes a client wait for the reply to a synchronous call, and returns the client's ID.

@@ -66,6 +66,8 @@ pub(super) struct Session {
     /// The synchronous call whose reply the client is waiting for. A later call replaces it.
     sync_call: Option<SyncCall>,
     is_daemon: bool,
+    /// Whether the client's name shows that it is sbd [BASED-33].
+    pub(super) is_sbd: bool,
     subscriptions: Notifications,
     /// The answer to the last query that accepted a delta.
     pub(super) baseline: Option<Baseline>,

@@ -49,23 +49,27 @@ pub(crate) fn node_state(nodes: &Nodes, fsm: &Fsm, node: u32, fields: Fields) ->
     if let Some(name) = &peer.name {
         set("uname", name);
     }
-    let has_timestamps = fsm.dc_feature_set().has_node_state_timestamps();
-    let value = |is_up: bool, since: Option<Wall>, [down, up]: [&str; 2]| {
-        if !has_timestamps {
+    let value = |has_time: bool, is_up: bool, since: Option<Wall>, [down, up]: [&str; 2]| {
+        if !has_time {
             return if is_up { up } else { down }.to_owned();
         }
         let since_s = since.map_or(0, |time| time.0.div_euclid(1_000_000_000));
         if is_up { since_s.max(1) } else { 0 }.to_string()
     };
+    let has_timestamps = fsm.dc_feature_set().has_node_state_timestamps();
+    let is_online = peer.processes.contains(Processes::CPG);
     if fields.has(Fields::MEMBER) {
         // A node that has lost its controller gets the time 1, which keeps the scheduler from
         // treating it as newly joining.
         let since = peer.when_member.filter(|_| !record.lost_controller);
-        set("in_ccm", &value(is_member, since, ["false", "true"]));
+        // `node-pending-timeout` needs the time of a member that has had no controller yet.
+        let is_pending = is_member && !is_online && since.is_some();
+        let has_time =
+            has_timestamps || is_pending && fsm.dc_feature_set().reads_node_state_timestamps();
+        set("in_ccm", &value(has_time, is_member, since, ["false", "true"]));
     }
     if fields.has(Fields::CONTROLLER) {
-        let is_online = peer.processes.contains(Processes::CPG);
-        set("crmd", &value(is_online, peer.when_online, ["offline", "online"]));
+        set("crmd", &value(has_timestamps, is_online, peer.when_online, ["offline", "online"]));
     }
     if fields.has(Fields::JOIN) {
         set("join", if record.join <= JoinPhase::None { "down" } else { "member" });

@@ -66,7 +66,7 @@ fn is_disabling(pair: NodeRef<'_>) -> bool {
 /// The scheduler needs the time at which a node became a member.
 pub(crate) fn check_pending_timeout(cib: &Document, cluster: &Cluster, report: &mut Report) {
     let feature_set = cib.root().attr("crm_feature_set").map(FeatureSet::parse);
-    let lacks_times = feature_set.is_some_and(|it| !it.has_node_state_timestamps());
+    let lacks_times = feature_set.is_some_and(|it| !it.reads_node_state_timestamps());
     if lacks_times && cluster.options.node_pending_timeout > 0 {
         let name = cluster::NODE_PENDING_TIMEOUT.name();
         let message = format!("{name} has no effect below feature set 3.18.0.");

@@ -1,5 +1,6 @@
 //! The requests of local clients, and their replies and notifications.
 
+use cib::CallOptions;
 use messaging::cpg::Event;
 use messaging::ipc::Flags;
 use sansio::edge::{Input, Output};
@@ -33,6 +34,41 @@ fn answers_are_responses_or_events_as_asked() {
     assert!(matches!(&got[..], [ClientMessage::Event(_)]), "{got:?}");
     // `cib_discard_reply` suppresses the reply.
     assert_eq!(kit.call(conn, &request("cib_query", 16, "", "")), []);
+}
+
+/// [BASED-33]
+#[test]
+fn sbd_gets_the_cib_in_a_form_that_older_libraries_read() {
+    let mut kit = Kit::new();
+    let [writer, sbd, other] = [(); 3].map(|()| kit.connect("cib_rw", ROOT));
+    for (conn, name) in [(sbd, "sbd:pcmk"), (other, "crm_mon")] {
+        kit.call(conn, &format!("<c cib_op='register' cib_clientname='{name}'/>"));
+        kit.call(
+            conn,
+            "<c cib_op='cib_notify' cib_notify_type='cib_diff_notify' cib_notify_activate='1'/>",
+        );
+    }
+    let text_of = |got: &[ClientMessage]| match got {
+        [ClientMessage::Event(text) | ClientMessage::Response(_, text)] => text.clone(),
+        _ => panic!("{got:?}"),
+    };
+    let change = "<cib crm_feature_set='3.19.6'><configuration><nodes><node id='1' uname='n1'/></nodes>\
+        </configuration><status><node_state id='1' in_ccm='1700000000' crmd='0'/></status></cib>";
+    let modify = request("cib_modify", SYNC | CallOptions::CAN_CREATE.bits(), "", change);
+    assert_eq!(code(&kit.call(writer, &modify)), Some(0));
+    for (conn, notification, state, has_actual_feature_set) in [
+        (sbd, text_of(&kit.got(sbd)), r#"in_ccm="true" crmd="offline""#, false),
+        (other, text_of(&kit.got(other)), r#"in_ccm="1700000000" crmd="0""#, true),
+    ] {
+        let answer = text_of(&kit.call(conn, &request("cib_query", SYNC, "", "")));
+        assert!(conn != sbd || !notification.contains(" digest="), "{notification}");
+        for text in [notification, answer] {
+            assert!(text.contains(state), "{text}");
+            let mut roots = text.split("<cib ").skip(1).filter_map(|it| it.split('>').next());
+            let is_actual = roots.any(|it| it.contains("3.19.6"));
+            assert_eq!(is_actual, has_actual_feature_set, "{text}");
+        }
+    }
 }
 
 #[test]

@@ -277,7 +277,8 @@ fn an_absent_node_that_did_not_leave_cleanly_is_fenced() {
         let mut kit = Kit::idle_dc();
         kit.states = format!("<node_state id=\"{id}\" uname=\"x{id}\" {state} {more}/>");
         kit.plan(&plan(50, ""));
-        let update = [&*format!("<node_state id=\"{id}\""), "in_ccm=\"0\"", "expected=\"member\""];
+        let update =
+            [&*format!("<node_state id=\"{id}\""), "in_ccm=\"false\"", "expected=\"member\""];
         assert_eq!(kit.count("pengine", &update) > 0, is_sent, "{id} {state} {more}");
         assert_eq!(kit.count("cib_shm", &update) > 0, is_sent, "{id} {state} {more}");
     }
@@ -409,6 +410,17 @@ fn a_node_lost_during_its_shutdown_may_run_resources() {
         let state =
             node_state(&kit.core.nodes, &kit.core.fsm, 2, Fields::ALL).expect("it was there");
         assert_eq!(state.root().attr("expected"), Some(expected));
+    }
+}
+
+#[test]
+fn below_pacemaker_3_the_state_of_a_joined_node_has_words() {
+    let mut kit = Kit::idle_dc();
+    for (feature_set, has_words) in [("3.19.6", true), ("3.20.0", false)] {
+        kit.core.fsm.set_feature_set(pcmk_types::FeatureSet::parse(feature_set));
+        let state = node_state(&kit.core.nodes, &kit.core.fsm, 2, Fields::ALL).expect("a member");
+        let values = ["in_ccm", "crmd"].map(|name| state.root().attr(name));
+        assert_eq!(values == [Some("true"), Some("online")], has_words, "{values:?}");
     }
 }
 
