@@ -149,8 +149,9 @@ enum NodeError {
     StillMember(String),
     #[error(
         "crm_node: Resources may be active on node {0}, and removing it would start \
-         them a second time elsewhere. Stop them or fence the node first. If it is off, run \
-         `stonith_admin --confirm {0}`"
+         them a second time elsewhere. Stop them or fence the node first. If it is off, or you \
+         have stopped them by hand, run `stonith_admin --confirm {0}`. Until then, do not add a \
+         node, which could get the same ID"
     )]
     MayBeActive(String),
     /// `node` is the name or "by ID", and `store` is the daemon or the CIB.

@@ -309,8 +309,7 @@ impl Controller {
                 if !self.fsm.is_dc() {
                     self.watchdog.clear_presumptions();
                 }
-                let Self { rt, fencer, nodes, remotes, .. } = self;
-                self.watchdog.report(rt, fencer, nodes.local_name(), remotes.watchdogs());
+                self.report_watchdogs();
                 return self.executors.follow_state(&self.fsm, &self.options);
             }
         }

@@ -13,6 +13,7 @@ use crate::message::{CrmMessage, Header};
 use crate::nodes::Nodes;
 use crate::nodes::status::query_shutdown;
 use crate::runtime::{Exit, Runtime, Timer};
+use crate::watchdog::WatchdogCheck;
 
 /// The timeout for pending actions and their results, and then again for leaving the group.
 const EXIT_TIMEOUT: Duration = Duration::from_secs(20);
@@ -52,6 +53,7 @@ impl Shutdown {
         fsm: &mut Fsm,
         nodes: &mut Nodes,
         executors: &mut Executors,
+        watchdog: &mut WatchdogCheck,
     ) {
         let State::Stopping(step @ (Stopping::Resources | Stopping::Results)) = *fsm.state() else {
             return;
@@ -66,6 +68,9 @@ impl Shutdown {
                 let count = status.pending.len();
                 let text = format!("Waiting for {count} pending actions before shutting down");
                 return rt.log(Level::Info, text);
+            }
+            if self.is_approved && status.has_services {
+                watchdog.on_services_left();
             }
             if !status.active.is_empty() && step == Stopping::Resources {
                 // Log filters written for upstream match this wording.

@@ -33,6 +33,8 @@ pub(crate) struct WatchdogCheck {
     /// The nodes with watchdog fencing, as the fencer last listed them.
     nodes: Option<String>,
     has_failed: bool,
+    /// The controller is shutting down cleanly, although services are still running.
+    leaves_services: bool,
     /// The remote nodes that the DC's last input showed on hosts that send no reports, and
     /// whether each is still connected.
     foreign: Vec<(String, bool)>,
@@ -49,6 +51,7 @@ impl WatchdogCheck {
             attempts: 0,
             nodes: None,
             has_failed: false,
+            leaves_services: false,
             foreign: Vec::new(),
             reported: None,
         }
@@ -117,7 +120,8 @@ impl WatchdogCheck {
     ) {
         let Some(list) = self.nodes.as_deref().filter(|_| fencer.is_ready()) else { return };
         let mut report = WatchdogReport::default();
-        let all = std::iter::once((local_name, !self.has_failed)).chain(remotes);
+        let is_armed = !self.has_failed && !self.leaves_services;
+        let all = std::iter::once((local_name, is_armed)).chain(remotes);
         for (name, has_watchdog) in all.filter(|(name, _)| is_listed(list, name)) {
             let names = if has_watchdog { &mut report.armed } else { &mut report.unarmed };
             names.push(name.to_owned());
@@ -129,6 +133,12 @@ impl WatchdogCheck {
         if self.reported.as_ref() != Some(&report) {
             fencer.report_watchdogs(rt, self.reported.insert(report));
         }
+    }
+
+    /// [FENCE-32] Withdraws this node's watchdog from the reports. After a clean shutdown, sbd exits
+    /// without a reset, even if unmanaged services are running.
+    pub(crate) fn on_services_left(&mut self) {
+        self.leaves_services = true;
     }
 
     /// Whether a check has found that this node must leave the cluster.

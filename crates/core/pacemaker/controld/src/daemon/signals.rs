@@ -408,6 +408,14 @@ impl Controller {
     }
 
     pub(super) fn advance_shutdown(&mut self) {
-        self.shutdown.advance(&mut self.rt, &mut self.fsm, &mut self.nodes, &mut self.executors);
+        let Self { rt, fsm, nodes, executors, watchdog, .. } = self;
+        self.shutdown.advance(rt, fsm, nodes, executors, watchdog);
+        // The controller may exit before it has settled again.
+        self.report_watchdogs();
+    }
+
+    pub(super) fn report_watchdogs(&mut self) {
+        let Self { rt, fencer, nodes, remotes, .. } = self;
+        self.watchdog.report(rt, fencer, nodes.local_name(), remotes.watchdogs());
     }
 }

@@ -14,6 +14,8 @@ pub(crate) struct ShutdownStatus {
     pub(crate) active: Vec<String>,
     /// Whether the history or a claim shows a resource that may be active.
     pub(crate) has_claims: bool,
+    /// Whether an active resource outlasts Pacemaker, unlike a fence device or a connection.
+    pub(crate) has_services: bool,
 }
 
 impl ShutdownStatus {
@@ -35,10 +37,13 @@ impl LocalResources {
         let non_recurring = all.filter(|active| active.op.interval_ms == 0);
         let pending = non_recurring.map(|active| active.op.op_key()).collect();
         let active = self.history.iter().filter(|(_, record)| record.is_active());
+        let has_services = active.clone().any(|(_, record)| {
+            !record.agent.is_connection() && !record.agent.class.eq_ignore_ascii_case("stonith")
+        });
         let active: Vec<String> = active.map(|(rsc, _)| rsc.clone()).collect();
         // A service that is still migrating can arrive after Pacemaker has exited.
         let mut claims = self.claims.iter().chain(self.claims.arrivals());
         let has_claims = !active.is_empty() || claims.next().is_some();
-        ShutdownStatus { pending, active, has_claims }
+        ShutdownStatus { pending, active, has_claims, has_services }
     }
 }

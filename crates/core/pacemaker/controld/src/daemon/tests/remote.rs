@@ -135,7 +135,7 @@ fn a_start_erases_the_history_and_a_stop_keeps_it() {
     on_connection(&mut kit, "stop", "");
     assert_eq!((results(&kit, "far_stop_0", 0, 0), kit.conn("remote")), (1, None));
     assert_eq!(kit.count("attrd", &["peer-remove", "far"]), 1);
-    assert_eq!(kit.count("cib_shm", &["remote_node=\"true\"", "in_ccm=\"0\""]), 1);
+    assert_eq!(kit.count("cib_shm", &["remote_node=\"true\"", "in_ccm=\"false\""]), 1);
     assert_eq!(kit.count("cib_shm", &[HISTORY]) + kit.count("cib_shm", &["node_fenced"]), 0);
 }
 
@@ -483,6 +483,27 @@ fn the_watchdog_is_checked_at_the_connection() {
         core.options.watchdog_timeout = Some("10s".into());
         connect(&mut kit, "start", "");
         assert_eq!(kit.count("remote", &["lrmd_check", "lrmd_watchdog=\"10s\""]), checks);
+    }
+}
+
+/// [FENCE-32]
+#[test]
+fn a_node_that_leaves_a_service_running_withdraws_its_watchdog() {
+    for (task, withdrawals) in [("start", 1), ("stop", 0)] {
+        let mut kit = Kit::member();
+        let core = &mut kit.core;
+        core.watchdog.on_reply(&mut core.rt, &core.options, "n1", Some(""));
+        invoke(&mut kit, task, "on_node='n1'", "id='web' provider='heartbeat' type='Dummy'", "");
+        let result = format!(
+            "<lrmd_notify lrmd_op='lrmd_rsc_exec' lrmd_rsc_id='web' lrmd_rsc_action='{task}' \
+             lrmd_callid='1' lrmd_rsc_interval='0' lrmd_exec_rc='0' lrmd_exec_op_status='0' \
+             lrmd_rsc_userdata_str='1:1:0:{UUID}'/>"
+        );
+        kit.event("lrmd", &result);
+        kit.input(Input::Stop);
+        kit.receive(2, &message("do_shutdown", "crm_sys_to='crmd' crm_sys_from='tengine'", ""));
+        assert_eq!(kit.count("stonith-ng", &["st_with_watchdog=\"n1\""]), 1, "{task}");
+        assert_eq!(kit.count("stonith-ng", &["st_without_watchdog=\"n1\""]), withdrawals, "{task}");
     }
 }
 

@@ -119,6 +119,7 @@ fn a_node_that_leaves_waits_for_actions_and_not_for_monitors() {
     bench.outputs();
     let status = |pending: &[&str]| ShutdownStatus {
         has_claims: true,
+        has_services: true,
         pending: pending.iter().map(|key| (*key).to_owned()).collect(),
         active: vec!["web".to_owned()],
     };
