@@ -134,6 +134,47 @@ fn a_promotion_that_the_cluster_will_not_move_draws_a_warning() {
 }
 
 #[test]
+fn a_move_of_a_bundles_primitive_bans_the_host_of_its_promoted_replica() {
+    let place = place();
+    create(
+        &place,
+        "resources",
+        "<bundle id='p'><podman image='db' replicas='2' promoted-max='1'/>\
+         <network control-port='3121'/>\
+         <primitive id='db' class='ocf' provider='pacemaker' type='Stateful'/></bundle>",
+    );
+    let did = place.run("crm_simulate", &words("-x cib.xml -S -O cib.xml"), "");
+    assert_eq!(did.code, Some(0), "{did:?}");
+    let cib = std::fs::read_to_string(place.path().join("cib.xml")).unwrap();
+    let cib = String::from_iter(cib.lines().filter(|it| !it.contains("<node id=\"p-")));
+    let cib = cib.replace(" uname=\"p-", " remote_node='true' in_ccm='true' uname=\"p-");
+    // The second replica is the promoted one.
+    let (before, after) = cib.split_once("uname=\"p-1\"").unwrap();
+    let promoted = after.replacen("operation=\"start\"", "operation=\"promote\"", 1);
+    place.put("cib.xml", &format!("{before}uname=\"p-1\"{promoted}"));
+    let host = place.run("crm_resource", &words("-r p-podman-1 --locate -Q"), "").out;
+    warnings(&place, "-r db --move --promoted");
+    let constraints = place.run("cibadmin", &words("-Q -o constraints"), "").out;
+    assert!(constraints.contains(&format!("cli-ban-db-on-{}\"", host.trim())), "{constraints}");
+}
+
+#[test]
+fn a_ban_of_a_cloned_group_names_the_clone() {
+    let place = place();
+    create(
+        &place,
+        "resources",
+        "<clone id='outer'><group id='inner'>\
+         <primitive id='i1' class='ocf' provider='pacemaker' type='Dummy'/></group></clone>",
+    );
+    let constraints = || place.run("cibadmin", &words("-Q -o constraints"), "").out;
+    warnings(&place, "-r inner --ban -N n2");
+    assert!(constraints().contains("rsc=\"outer\""), "{}", constraints());
+    warnings(&place, "-r inner --clear");
+    assert!(!constraints().contains("outer"), "{}", constraints());
+}
+
+#[test]
 fn a_move_that_the_cluster_will_not_execute_draws_a_warning() {
     let live = live_copy(&place());
     assert_eq!(warnings(&live, "-r g2 --meta -d target-role"), "");

@@ -45,8 +45,8 @@ pub(super) fn delete(
     Ok(session.update_cib("cib_delete", RESOURCES, pattern.root())?)
 }
 
-/// If tags name a resource or its members, returns a patch that deletes it from them too. The
-/// scheduler would otherwise ignore the constraints of those tags for the remaining resources.
+/// If tags name a resource or its members, returns a patch that deletes it from them too. An
+/// upstream DC would otherwise ignore the constraints of those tags for the remaining resources.
 fn deletion_with_tags(session: &Session, id: &str) -> Option<Document> {
     let definition = session.stored_definition(id)?;
     let is_deleted = |reference: &NodeRef<'_>| {

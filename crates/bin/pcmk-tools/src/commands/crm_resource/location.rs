@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use ha_xml::{Document, EditError, NodeId, NodeRef};
 use pcmk_types::codes::ReturnCode;
 use pcmk_types::time::{Duration, Time, TimeFormat};
-use sched_model::{Cluster, NodeIdx, RscFlags, RscIdx};
+use sched_model::{Cluster, NodeIdx, ResourceKind, RscFlags, RscIdx};
 use schema::Version;
 
 use super::args::Args;
@@ -40,6 +40,7 @@ pub(super) fn relocate(
     args: &Args,
     output: &mut Output,
 ) -> Result<(), CommandError> {
+    let name = &constrained_id(session, name, output)?;
     match session.node {
         None => ban_current(session, name, args, output),
         Some(node) => {
@@ -56,10 +57,28 @@ pub(super) fn ban(
     args: &Args,
     output: &mut Output,
 ) -> Result<(), CommandError> {
+    let name = &constrained_id(session, name, output)?;
     let Some(node) = session.node else { return ban_current(session, name, args, output) };
     reject_bundled_primitive(session, name, args, node)?;
     let host = session.cluster[node].name.to_string();
     ban_from(session, args, (name, &host), args.promoted, output)
+}
+
+/// The scheduler ignores a constraint on the group in an anonymous clone, so this selects the clone.
+fn constrained_id(
+    session: &mut Session,
+    name: &str,
+    output: &mut Output,
+) -> Result<String, UsageError> {
+    let (cluster, rsc) = (&session.cluster, session.resource()?);
+    let top = cluster.uber_parent(rsc);
+    if cluster[rsc].kind() != ResourceKind::Group || !cluster.is_anonymous_clone(top) {
+        return Ok(name.to_owned());
+    }
+    let id = cluster[top].id.to_string();
+    output.info(&format!("Using parent '{id}' instead of '{name}'."));
+    session.rsc = Some(top);
+    Ok(id)
 }
 
 /// A bundle's primitive runs only on bundle nodes, so its scores for other nodes are ignored. Only
@@ -71,15 +90,19 @@ fn reject_bundled_primitive(
     node: NodeIdx,
 ) -> Result<(), CommandError> {
     let (cluster, rsc) = (&session.cluster, session.resource()?);
-    let bundle = cluster.outermost(rsc);
-    let inner = cluster.bundled_resource(bundle);
-    let is_primitive = inner.is_some_and(|clone| rsc == clone || cluster.is_inside(rsc, clone));
+    let Some(bundle) = bundle_of_primitive(cluster, rsc) else { return Ok(()) };
     let is_for_promotion = args.promoted && promoted_nodes(cluster, bundle).is_some();
-    if !is_primitive || is_for_promotion || cluster.is_bundle_node(node) {
+    if is_for_promotion || cluster.is_bundle_node(node) {
         return Ok(());
     }
     let (bundle, node) = (cluster[bundle].id.to_string(), cluster[node].name.to_string());
     Err(UsageError::BundledPrimitive { resource: name.into(), bundle, node }.into())
+}
+
+fn bundle_of_primitive(cluster: &Cluster, rsc: RscIdx) -> Option<RscIdx> {
+    let bundle = cluster.outermost(rsc);
+    let clone = cluster.bundled_resource(bundle)?;
+    (rsc == clone || cluster.is_inside(rsc, clone)).then_some(bundle)
 }
 
 /// Bans a resource from the only node on which it is active, or else on which it is promoted.
@@ -92,7 +115,11 @@ fn ban_current(
     let (cluster, named) = (&session.cluster, session.resource()?);
     // The name of a cloned resource has selected an arbitrary instance.
     let top = cluster.uber_parent(named);
-    let rsc = if cluster.is_anonymous_clone(top) && !cluster.is_bundled(top) { top } else { named };
+    let rsc = match bundle_of_primitive(cluster, named) {
+        Some(bundle) => bundle,
+        None if cluster.is_anonymous_clone(top) => top,
+        None => named,
+    };
     let active = cluster.active_count(rsc);
     let node = if active == 1 {
         cluster.current_node(rsc)
@@ -110,6 +137,7 @@ fn ban_current(
     let Some(node) = node else {
         return Err(UsageError::NoSingleActiveNode { resource: name.into(), active }.into());
     };
+    reject_bundled_primitive(session, name, args, node)?;
     let host = cluster[node].name.to_string();
     ban_from(session, args, (name, &host), args.promoted, output)
 }
