@@ -293,6 +293,7 @@ pub fn observed(cib: &Document, unpack_options: UnpackOptions) -> Document {
     if !is_saved_input(cib) {
         expiry::keep_open_entries(&mut status, &Notable::of(cib), unpack_options.now);
         corrections::drop_ended_connections(&mut status);
+        migrations::settle_unanswered(&mut status);
         unlisted::restore_entries(&mut status);
         corrections::reset_shutdowns(&mut status, corrections::is_lost);
         let options = options_of(cib, unpack_options);

@@ -134,21 +134,25 @@ pub(crate) fn drop_unfinished_on_source(input: &mut Document) {
     let sources = entries(input, &Task::MigrateTo).filter(|(source, migrate_to)| {
         let is_unfinished =
             |it: Entry<'_>| it.is_pending() && it.task() == Task::Stop || is_failed_probe(it);
-        let arrival = on_target(input.root(), *source, *migrate_to).and_then(History::last_action);
+        let target = on_target(input.root(), *source, *migrate_to);
+        let arrival = target.and_then(History::last_action);
         let has_arrived = arrival.is_some_and(|it| {
             it.is_success_of(&Task::MigrateFrom)
                 && it.migration_source() == migrate_to.migration_source()
                 && !it.transition_order(*migrate_to).is_some_and(Ordering::is_lt)
         });
         // After a refresh, only a probe shows the arrival.
-        let was_found = source.last().is_some_and(is_failed_probe)
+        let was_found = arrival.is_some_and(|it| {
+            it.is_probe() && it.rc() == Some(ocf::OK) && follows(it, *migrate_to)
+        });
+        let is_awaited = target.is_some_and(History::expects_arrival)
+            && arrival.is_some_and(|it| !follows(it, *migrate_to));
+        let may_continue = source.last().is_some_and(is_failed_probe)
             && !source.entries().any(|it| it.is_recurring() && it.call_id() > migrate_to.call_id())
-            && arrival.is_some_and(|it| {
-                it.is_probe() && it.rc() == Some(ocf::OK) && follows(it, *migrate_to)
-            });
+            && (was_found || is_awaited);
         source.last().is_some_and(is_unfinished)
             && migrate_to.is_success_of(&Task::MigrateTo)
-            && (has_arrived || was_found)
+            && (has_arrived || may_continue)
     });
     let omitted = sources.flat_map(|(source, _)| {
         source.last().into_iter().chain(source.last_failure().filter(|it| is_failed_probe(*it)))
@@ -472,6 +476,29 @@ pub(crate) mod tests {
             drop_unfinished_on_source(&mut cib);
             let is_kept = cib.root().descendants().any(|it| it.xml_id() == Some("vm_last_0"));
             assert_eq!(is_kept, !is_omitted, "{last} {task} {arrival}");
+        }
+    }
+
+    /// [PLAN-16]
+    #[test]
+    fn a_migration_continues_after_a_failed_probe_on_its_source_if_the_target_expects_it() {
+        for (mark, stopped_s, is_omitted) in [(4, 5, true), (3, 5, false), (4, 9, false)] {
+            let cib = format!(
+                "<cib><status><node_state uname='n1'><lrm><lrm_resources><lrm_resource id='vm'>\
+                 {LEAVES}<lrm_rsc_op id='vm_last_0' operation='monitor' op-status='0' rc-code='1'/>\
+                 </lrm_resource></lrm_resources></lrm></node_state><node_state uname='n2'><lrm>\
+                 <lrm_resources><lrm_resource id='vm' arrival-expected-after='{mark}'><lrm_rsc_op \
+                 id='vm_last_0' operation='stop' interval='0' call-id='4' op-status='0' rc-code='0' \
+                 last-rc-change='{stopped_s}'/></lrm_resource></lrm_resources></lrm></node_state>\
+                 </status></cib>"
+            );
+            let mut cib = Document::parse(cib.as_bytes()).expect("XML");
+            drop_unfinished_on_source(&mut cib);
+            assert_eq!(
+                entries(&cib, &Task::Monitor).count() == 0,
+                is_omitted,
+                "{mark} {stopped_s}"
+            );
         }
     }
 }

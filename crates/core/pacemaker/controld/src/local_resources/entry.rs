@@ -210,7 +210,9 @@ fn entry_identity(op: &Op) -> (&Task, Vec<String>, Option<&str>) {
             let id = notify_key(&op.rsc, part("notify_type"), &part("notify_operation").into());
             (task, vec![id], None)
         }
-        Task::MigrateTo | Task::MigrateFrom => (task, vec![key], None),
+        Task::MigrateTo | Task::MigrateFrom => {
+            (task, vec![key], op.reason.as_deref().filter(|_| op.has_failed()))
+        }
         _ if op.has_failed() => {
             let mut ids = Vec::from_iter(op.replaces_failure().then(|| last_failure_id(&op.rsc)));
             ids.extend((op.interval_ms == 0).then(last));

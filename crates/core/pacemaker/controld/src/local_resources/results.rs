@@ -185,9 +185,10 @@ impl LocalResources {
         let Some(active) = active else { return false };
         // [LRM-17] The entry of a monitor that has never run is pending, or absent. It must not
         // stay, because the scheduler would take the monitor for active after the next start.
-        if active.op.is_postponed() && !active.has_result && op.transition_key.is_some() {
+        if !active.has_result && op.transition_key.is_some() {
             self.delete_recurring_entry(op);
-            return active.deletes_entry || op.is_deleted;
+            // The DC waits for a monitor's first result, unless it is postponed.
+            return !active.op.is_postponed() || active.deletes_entry || op.is_deleted;
         }
         if active.deletes_entry && op.transition_key.is_some() {
             self.delete_recurring_entry(op);

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use cib_status::{Entry, History, NodeState};
-use ha_xml::{EditError, NodeId, NodeRef};
+use ha_xml::{Document, EditError, NodeId, NodeRef};
 use pcmk_types::key::{clone_strip, last_entry_id, op_key, transition_magic};
 use pcmk_types::{ExecStatus, Task, ocf};
 use transition::{
@@ -80,11 +80,42 @@ impl SimulatedCib {
                         ("transition-magic", &transition_magic(ExecStatus::Done, ocf::OK, key)),
                     ];
                     self.set_attrs(entry.0.id(), &result)?;
+                    if entry.task() == Task::MigrateTo {
+                        let mut targets = cib_status::nodes(before.root()).filter(reports);
+                        let target = targets.find(|it| Some(it.name()) == entry.migration_target());
+                        if let Some(on_target) = target.and_then(|it| it.history(history.id())) {
+                            self.complete_migration(entry.0.id(), on_target)?;
+                        }
+                    }
                     names.push(format!("{} of {} on {}", entry.task(), history.id(), node.name()));
                 }
             }
         }
         Ok(names)
+    }
+
+    /// Records the `migrate_from` that follows a `migrate_to`, even in an aborted transition.
+    fn complete_migration(
+        &mut self,
+        migrate_to: NodeId,
+        target: History<'_>,
+    ) -> Result<(), EditError> {
+        let id = op_key(target.id(), &Task::MigrateFrom, 0);
+        if let Some(earlier) = target.entry(&id) {
+            self.document.remove(earlier.0.id())?;
+        }
+        // The copy has the migration's ends, and the digests of the parameters that it began with.
+        let source = Document::from_node(self.document.node(migrate_to));
+        let entry = self.document.insert_copy(target.0.id(), None, source.root())?;
+        let latest = target.entries().filter_map(Entry::call_id).max().unwrap_or(0);
+        let attrs = [
+            ("id", &*id),
+            ("operation_key", &id),
+            ("operation", Task::MigrateFrom.as_str()),
+            ("on_node", Entry(source.root()).migration_target().unwrap_or_default()),
+            ("call-id", &latest.saturating_add(1).to_string()),
+        ];
+        self.set_attrs(entry, &attrs).map(drop)
     }
 
     fn apply(&mut self, action: &Action, now_s: i64) -> Result<(), SimulationError> {

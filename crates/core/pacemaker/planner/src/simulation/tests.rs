@@ -126,3 +126,28 @@ fn a_demotion_keeps_the_digests_of_the_active_instance() {
     assert_eq!(keeps_digests("demote"), [true, true]);
     assert_eq!(keeps_digests("start"), [false, false]);
 }
+
+#[test]
+fn a_pending_migration_is_completed_on_its_target_too() {
+    let state = |node: &str, entry: &str| {
+        format!(
+            "<node_state id='{node}' uname='{node}' in_ccm='true' crmd='online'><lrm><lrm_resources>\
+             <lrm_resource id='vm'><lrm_rsc_op interval='0' {entry}/></lrm_resource></lrm_resources>\
+             </lrm></node_state>"
+        )
+    };
+    let text = format!(
+        "<cib epoch='1' num_updates='0'><status>{}{}</status></cib>",
+        state(
+            "one",
+            "id='vm_migrate_to_0' operation='migrate_to' call-id='-1' rc-code='193' op-status='-1' \
+             migrate_source='one' migrate_target='two'"
+        ),
+        state("two", "id='vm_last_0' operation='stop' call-id='4' rc-code='0' op-status='0'"),
+    );
+    let mut cib = SimulatedCib::new(Document::parse(text.as_bytes()).unwrap(), FeatureSet::DEFAULT);
+    cib.complete_pending(&Default::default()).unwrap();
+    let results = Vec::from_iter(entries(&cib).into_iter().map(|it| (it[0], it[1], it[2])));
+    let expected = [("vm_migrate_to_0", "1"), ("vm_last_0", "4"), ("vm_migrate_from_0", "5")];
+    assert_eq!(results, expected.map(|(id, call)| (Some(id), Some(call), Some("0"))));
+}

@@ -39,6 +39,13 @@ impl Cluster {
         self.verdict.is_planned && self.is_anonymous_clone(self.uber_parent(rsc))
     }
 
+    /// [MIGRATE-7] Whether the history of a migration's target has been read already, and has shown
+    /// another instance of the anonymous clone as active there.
+    fn has_other_instance(&self, rsc: RscIdx, target: NodeIdx) -> bool {
+        let is_sibling = |other: &RscIdx| *other != rsc && self[*other].def.id == self[rsc].def.id;
+        self.has_instance_per_history(rsc) && self[target].running.iter().any(is_sibling)
+    }
+
     /// [SCHED-28] Whether a resource is active only on the two ends of its migration.
     pub(super) fn is_only_migrating(&self, rsc: RscIdx) -> bool {
         let resource = &self[rsc];
@@ -145,8 +152,8 @@ impl Cluster {
         })
     }
 
-    /// [MIGRATE-4] Whether a probe has found the resource stopped on the source after the
-    /// migration. Its entry has replaced that of the stop.
+    /// [MIGRATE-4] Whether a probe has shown the resource's state on the source after the migration.
+    /// Its entry has replaced that of any later stop or start.
     fn is_probed_after(&self, rsc: &str, source: &str, migrate_to: EntryId) -> bool {
         let mut entries = self.histories.for_resource(source, rsc).flat_map(RscHistory::entries);
         self.verdict.is_planned
@@ -155,7 +162,7 @@ impl Cluster {
                 (&recorded.task, recorded.interval_ms) == (&Some(Task::Monitor), 0)
                     && matches!(
                         recorded.rc,
-                        Some(ocf::NOT_RUNNING | ocf::NOT_INSTALLED | ocf::INVALID_PARAM)
+                        Some(ocf::OK | ocf::NOT_RUNNING | ocf::NOT_INSTALLED | ocf::INVALID_PARAM)
                     )
                     && self.histories.compare(entry, migrate_to, true).is_gt()
             })
@@ -247,14 +254,16 @@ impl Cluster {
         if source_newer && target_newer {
             return;
         }
-        if from_rc == ocf::OK && from_status == ExecStatus::Done {
-            // Both halves succeeded, but the source has not stopped: the migration is dangling.
+        let target = self.node_named(&migration_ends.target);
+        let was_found =
+            migrate_from.is_none() && target.is_some_and(|it| self.has_other_instance(rsc, it));
+        if was_found || from_rc == ocf::OK && from_status == ExecStatus::Done {
+            // The resource has arrived, but the source has not stopped: the migration is dangling.
             self[rsc].role = Role::Stopped;
             self[rsc].dangling_migrations.insert(0, node);
             return;
         }
         self[rsc].role = Role::Started;
-        let target = self.node_named(&migration_ends.target);
         let active = target.filter(|target| !target_newer && self.is_reachable_end(*target));
         if from_status != ExecStatus::Pending {
             // `migrate_from` failed, so the resource may be active on both nodes.
@@ -335,6 +344,7 @@ impl Cluster {
             && !self.has_target_acted_since_stop(&id, &migration_ends, entry)
         {
             let target = self.node_named(&migration_ends.target);
+            let target = target.filter(|target| !self.has_other_instance(rsc, *target));
             if let Some(target) = target.filter(|target| self.is_reachable_end(*target)) {
                 self.add_running(rsc, target, false);
             }

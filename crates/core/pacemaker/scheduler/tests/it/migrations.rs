@@ -56,6 +56,19 @@ fn a_claim_on_the_target_does_not_let_a_dependent_start_before_the_recovery() {
     assert_sequence(&small, &["vm_monitor_0", "vm_stop_0", "vm_start_0", "top_start_0"]);
 }
 
+/// [MIGRATE-4] The resource has migrated back, and node two was fenced before the `migrate_from`.
+#[test]
+fn a_resource_that_was_found_on_a_former_source_keeps_running() {
+    let migrate_to = "<lrm_rsc_op id='vm_migrate_to_0' operation='migrate_to' interval='0' \
+        call-id='0' rc-code='0' op-status='0' migrate_source='one' migrate_target='two' \
+        last-rc-change='1699990000' transition-key='1:0:0:x'/></lrm_resource>";
+    let small = without_probes(1)
+        .primitive("vm", &[MIGRATABLE], "")
+        .history(0, entry("vm", "monitor", 0).replace("</lrm_resource>", migrate_to));
+    assert!(does(&small, "vm_stop_0 one"), "upstream");
+    assert_eq!(small.status(PLANNED).actions(), [""; 0]);
+}
+
 /// [MIGRATE-12] A probe on node one has replaced the entry that followed the migration.
 #[test]
 fn an_old_migration_to_an_idle_node_restarts_nothing() {
@@ -149,6 +162,22 @@ fn an_anonymous_instance_stops_once_on_each_node_after_a_failed_migration() {
         let real = Vec::from_iter(small.actions().into_iter().filter(|it| it.contains(' ')));
         assert_eq!(real, ["vm_start_0 two", "vm_stop_0 one", "vm_stop_0 two"], "{policy}");
         assert_sequence(&small, &["vm_stop_0", "vms_stopped_0", "vm_start_0"]);
+    }
+}
+
+/// [MIGRATE-7]
+#[test]
+fn an_instance_that_was_found_on_the_target_keeps_running() {
+    let ends = "migrate_source='two' migrate_target='one' interval=";
+    for rc in [0, 1] {
+        let small = cluster(2)
+            .resource(&clone("vms", &[("clone-max", "1")], &primitive("vm", &[MIGRATABLE], "")))
+            .constraint(&ban("vms", "two"))
+            .history(0, entry("vm", "monitor", 0))
+            .history(1, entry("vm", "migrate_to", rc).replace("interval=", ends))
+            .status(PLANNED);
+        let real = Vec::from_iter(small.actions().into_iter().filter(|it| it.contains(' ')));
+        assert_eq!(real, ["vm_stop_0 two"], "{rc}");
     }
 }
 

@@ -154,6 +154,19 @@ fn a_delayed_monitor_is_confirmed_at_once_and_leaves_no_pending_entry() {
     assert!(bench.outputs().iter().any(is_deletion));
 }
 
+/// [LRM-17]
+#[test]
+fn the_dc_is_told_of_a_monitor_that_a_stop_cancels_before_its_first_result() {
+    let mut bench = Bench::new().running();
+    bench.execute("monitor", "CRM_meta_interval='10000' CRM_meta_start_delay='1000'");
+    bench.outputs();
+    bench.execute("stop", "");
+    let outputs = bench.outputs();
+    for expected in ["tell tengine@dc web_monitor_10000", "cib-delete <lrm_rsc_op"] {
+        assert!(outputs.iter().any(|it| it.starts_with(expected)), "{outputs:?}");
+    }
+}
+
 #[test]
 fn the_cancellation_of_a_failed_monitor_is_confirmed() {
     let mut bench = Bench::new().running();
