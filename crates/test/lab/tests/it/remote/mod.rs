@@ -116,3 +116,8 @@ mod pid_1 {
 fn a_connected_node_is_reset_by_sbd_on_request() {
     watchdog::fenced_on_request(Pair { cluster: Stack::Ours, remoted: Stack::Ours });
 }
+
+#[test]
+fn sbd_reads_the_cib_at_a_feature_set_above_that_of_its_libraries() {
+    watchdog::cut_off_after_a_raise(Pair { cluster: Stack::Ours, remoted: Stack::Ours });
+}

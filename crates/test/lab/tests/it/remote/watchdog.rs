@@ -25,6 +25,23 @@ pub(super) fn cut_off(pair: Pair) {
     assert_reset_precedes_recovery(&lab);
 }
 
+/// [BASED-33] The recovery takes longer than sbd's timeout, so an sbd that could not read the CIB
+/// would have reset its cluster node by then.
+pub(super) fn cut_off_after_a_raise(pair: Pair) {
+    let lab = guarded(pair);
+    for node in [1, 2] {
+        // sbd reports a node as unhealthy until it has joined.
+        lab.wait(node, "grep 'Servant pcmk is healthy' /var/log/sbd.log && : >/var/log/sbd.log");
+    }
+    lab.ok(1, "crmadmin --raise-feature-set=3.20.5");
+    lab.settle(1);
+    lab.order(&["cut", "1,2", "3"]);
+    assert_reset_precedes_recovery(&lab);
+    for node in [1, 2] {
+        lab.ok(node, "! grep -E 'UNHEALTHY|is outdated|Patch aborted' /var/log/sbd.log");
+    }
+}
+
 /// [FENCE-34] The node is healthy and connected when an administrator fences it.
 pub(super) fn fenced_on_request(pair: Pair) {
     let lab = guarded(pair);
