@@ -268,7 +268,7 @@ impl Controller {
             if self.fsm.is_dc() {
                 crate::journal::on_patch(&mut self.rt, &self.nodes, changes);
             }
-            self.results().on_patch(changes);
+            self.results().on_patch(changes, diff.restores_history);
         }
         // [FL-5] A node that joins may still have its own CIB.
         if let Some(raised) = diff.feature_set.filter(|_| diff.sets_feature_set || self.fsm.is_dc())

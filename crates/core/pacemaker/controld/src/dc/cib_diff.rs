@@ -34,6 +34,8 @@ pub(crate) struct CibDiff<'a> {
     pub(crate) changes_options: bool,
     /// The node list or the status may have been replaced with outdated data.
     pub(crate) replaces_nodes: bool,
+    /// The history entries of the patch come from a client's copy, so they are no new results.
+    pub(crate) restores_history: bool,
     /// The feature set after an update of the root element. A replacement does not count,
     /// because the new CIB may come from another cluster.
     pub(crate) feature_set: Option<FeatureSet>,
@@ -80,6 +82,9 @@ impl<'a> CibDiff<'a> {
                 .filter(|(source, target)| source != target || touches(&["cib", "configuration"])),
             changes_options: changes.iter().any(Change::changes_options),
             replaces_nodes: touches_nodes && is_untrusted,
+            restores_history: touches_nodes
+                && is_untrusted
+                && notification.attr("cib_op") == Some("cib_replace"),
             feature_set,
             sets_feature_set: root.is_some_and(|change| change.sets("crm_feature_set")),
             changes: Some(changes),

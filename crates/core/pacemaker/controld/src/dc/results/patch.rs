@@ -9,11 +9,15 @@ use crate::dc::transition::Abort;
 use crate::fsm::State;
 
 impl Results<'_> {
-    pub(crate) fn on_patch(&mut self, changes: &[Change<'_>]) {
+    pub(crate) fn on_patch(&mut self, changes: &[Change<'_>], restores_history: bool) {
         let is_relevant = !self.transition.is_complete() || self.fsm.state().is_scheduling_cycle();
         if self.fsm.is_dc() && is_relevant {
             for change in changes {
                 let kind = change.kind();
+                // [CTRL-95] An election follows, so nothing needs to abort the transition.
+                if restores_history && matches!(kind, ChangeKind::Element(_)) {
+                    continue;
+                }
                 self.on_change(change, kind);
                 if kind.supersedes_rest() {
                     break;
