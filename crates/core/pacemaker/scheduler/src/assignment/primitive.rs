@@ -71,9 +71,26 @@ impl Assigner<'_> {
         self.cluster[rsc].assigned_node()
     }
 
-    /// Applies the mandatory colocations and then the optional ones. In each pass, the resource's
-    /// primaries come before the dependents in `with_this`.
+    /// Applies the resource's own colocations, and those of its dependents in `with_this`.
     pub(super) fn apply_all_colocations(&mut self, rsc: RscIdx, with_this: &[ColocationIdx]) {
+        let may_retry = !with_this.is_empty() && self.checks_capacity_early(rsc);
+        let before = may_retry
+            .then(|| (self.cluster[rsc].allowed.clone(), self.cluster.score_checkpoint(rsc)));
+        self.apply_colocations_once(rsc, with_this);
+        // [SCHED-43] An optional primary may have filled the only node that the dependents have left.
+        // It is assigned now, so the second attempt bans that node first.
+        if let Some((scores, checkpoint)) = before
+            && !any_usable(self.cluster, &self.cluster[rsc].allowed)
+        {
+            self.cluster[rsc].allowed = scores;
+            self.cluster.rollback_score_history(rsc, checkpoint);
+            self.apply_colocations_once(rsc, with_this);
+        }
+    }
+
+    /// Applies the mandatory colocations and then the optional ones. In each pass, the resource's
+    /// primaries come before the dependents.
+    fn apply_colocations_once(&mut self, rsc: RscIdx, with_this: &[ColocationIdx]) {
         let mut this_with = self.guiding_colocations(rsc);
         // [SCHED-90] A colocation of the promoted role may choose only among the nodes that remain.
         if self.cluster.verdict.is_planned {

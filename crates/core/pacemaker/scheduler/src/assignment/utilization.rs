@@ -81,7 +81,7 @@ impl Assigner<'_> {
         !self.checks_capacity_early(first) || self.has_capacity(node, &needed)
     }
 
-    fn checks_capacity_early(&self, rsc: RscIdx) -> bool {
+    pub(super) fn checks_capacity_early(&self, rsc: RscIdx) -> bool {
         let is_skipped = mutant::active("SCHED-43/remove") || mutant::active("SCHED-43/weaken");
         self.cluster.options.placement != PlacementStrategy::Default
             && self.cluster.verdict.is_planned

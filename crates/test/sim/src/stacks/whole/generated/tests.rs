@@ -415,6 +415,8 @@ const RARE_SITUATIONS: &[(u64, &str)] = &[
     (209_875, "[SCHED-56] a node is fenced while a cloned group starts"),
     (355_332, "[SCHED-39] the ban of a dependent moves its prerequisite"),
     (406_336, "[SCHED-152] a new DC moves a connection during a stop on its node"),
+    (423_842, "[CTRL-95] the CIB is replaced with a copy from before a join"),
+    (424_315, "[SCHED-43] an optional primary fills the only node of a dependent"),
     (50_767_073_226, "the only other member runs no Pacemaker, so a fencing fails"),
     (50_767_073_531, "[CLAIM-10] a start outlives the executor and the controller"),
     (50_767_074_748, "[SCHED-61] a stop is blocked with remove-after-stop"),
