@@ -143,18 +143,23 @@ impl Planner {
     /// Turns a CIB into the scheduler's input.
     pub fn prepare(&mut self, cib: Document, unpack_options: UnpackOptions) -> Input {
         let options = options_of(&cib, unpack_options);
+        self.notable.update(&cib);
+        // [PLAN-22] The corrections both hide and add claims.
+        let had_claims = self.has_claims(&cib);
         let (mut input, doubts) = self.correct_histories(cib, unpack_options, &options);
         self.notable.update(&input);
         let guard = Guard::read(input.root(), &self.notable, options.fencing_enabled);
         self.contradicted.retain(|it| guard.has(&it.holder));
         corrections::present_as_failed(&mut input, &mut self.contradicted);
         self.complete(&mut input, unpack_options, &doubts);
-        let has_claims = self
-            .notable
-            .histories(input.root())
-            .any(|history| history.last().is_some_and(|entry| entry.claim().is_some()));
+        let has_claims = had_claims || self.has_claims(&input);
         let added_remotes = self.unseen.unrecorded(input.root());
         Input { cib: input, doubts, guard, has_claims, added_remotes }
+    }
+
+    fn has_claims(&self, cib: &Document) -> bool {
+        let mut histories = self.notable.histories(cib.root());
+        histories.any(|history| history.last().is_some_and(|entry| entry.claim().is_some()))
     }
 
     fn correct_histories(
@@ -207,6 +212,7 @@ impl Planner {
             }
             connection_hosts::drop_finished(&mut input);
             unprobed_targets::assume_reached(&mut input);
+            unprobed_targets::continue_on_claimed(&mut input);
             migrations::drop_stale_migrate_from(&mut input);
             migrations::settle_unanswered(&mut input);
             migrations::drop_unfinished_on_source(&mut input);

@@ -38,7 +38,47 @@ pub(crate) fn assume_reached(input: &mut Document) {
     }
 }
 
+/// [PLAN-22] Replaces the claim of a target that has no other entry with a probe from before the
+/// migration, which then continues. A real probe would miss a service that arrives in `migrate_from`.
+pub(crate) fn continue_on_claimed(input: &mut Document) {
+    let migrations = entries(input, &Task::MigrateTo).filter(|(source, entry)| {
+        entry.is_success_of(&Task::MigrateTo)
+            && source.last_action().is_some_and(|last| last.0.id() == entry.0.id())
+            && source.node().is_some_and(|node| node.is_member() && node.has_controller())
+            && !source.is_connection()
+    });
+    let claimed = migrations.filter_map(|(source, migrate_to)| {
+        let is_target = |node: &NodeState<'_>| Some(node.name()) == migrate_to.migration_target();
+        let target = nodes(input.root()).find(is_target).filter(|node| node.has_controller())?;
+        let mut entries = target.history(source.id())?.entries();
+        let claim = entries.next().filter(|it| it.claim().is_some() && entries.next().is_none())?;
+        Some((claim.0.id(), UnprobedTarget::new(source, migrate_to, target, false)))
+    });
+    for (claim, target) in Vec::from_iter(claimed) {
+        // Two sources may name the same target.
+        if input.remove(claim).is_ok() {
+            target.write(input);
+        }
+    }
+}
+
 impl UnprobedTarget {
+    fn new(
+        source: History<'_>,
+        migrate_to: Entry<'_>,
+        target: NodeState<'_>,
+        is_abandoned: bool,
+    ) -> Self {
+        let attribute = |name| Some((name, source.0.attr(name)?.to_owned()));
+        Self {
+            rsc: source.id().to_owned(),
+            agent: ["id", "class", "provider", "type"].into_iter().filter_map(attribute).collect(),
+            state: target.0.id(),
+            migrated_s: migrate_to.changed_s().unwrap_or(0),
+            is_abandoned,
+        }
+    }
+
     fn find(input: &Document, source: History<'_>, migrate_to: Entry<'_>) -> Option<Self> {
         let is_target = |node: &NodeState<'_>| Some(node.name()) == migrate_to.migration_target();
         let target = nodes(input.root())
@@ -51,14 +91,8 @@ impl UnprobedTarget {
             && (runs_on_a_member(input.root(), source.id())
                 || is_leftover(input.root(), source)
                 || mutant::active("PLAN-9/weaken"));
-        let attribute = |name| Some((name, source.0.attr(name)?.to_owned()));
-        (!is_known && !is_past && !source.is_connection()).then(|| Self {
-            rsc: source.id().to_owned(),
-            agent: ["id", "class", "provider", "type"].into_iter().filter_map(attribute).collect(),
-            state: target.0.id(),
-            migrated_s: migrate_to.changed_s().unwrap_or(0),
-            is_abandoned,
-        })
+        (!is_known && !is_past && !source.is_connection())
+            .then(|| Self::new(source, migrate_to, target, is_abandoned))
     }
 
     /// Adds a probe from before the `migrate_to`, or a pending start if the migration is abandoned.
@@ -140,6 +174,26 @@ pub(crate) mod tests {
         assert_eq!(assumed("enable-startup-probes", "stop").as_deref(), Some("start"));
         assert_eq!(assumed("enable-startup-probes", "start"), None, "it is back on the source");
         assert_eq!(assumed("stonith-enabled", "migrate_to"), None, "a probe will find it");
+    }
+
+    /// [PLAN-22]
+    #[test]
+    fn a_claim_on_the_target_of_an_unfinished_migration_becomes_an_earlier_probe() {
+        for (last, is_replaced) in [("migrate_to", true), ("stop", false)] {
+            let cib = format!(
+                "<cib><status><node_state uname='n1' in_ccm='true' crmd='online'><lrm><lrm_resources>\
+                 <lrm_resource id='vm'><lrm_rsc_op id='a' operation='{last}' interval='0' call-id='5' \
+                 rc-code='0' op-status='0' migrate_target='n2' last-rc-change='7'/></lrm_resource>\
+                 </lrm_resources></lrm></node_state><node_state uname='n2' in_ccm='true' crmd='online'>\
+                 <lrm><lrm_resources><lrm_resource id='vm'><lrm_rsc_op id='vm_last_0' \
+                 operation='monitor' crm-debug-origin='claim' transition-key='0:-1:0:x' op-status='-1'/>\
+                 </lrm_resource></lrm_resources></lrm></node_state></status></cib>"
+            );
+            let mut cib = Document::parse(cib.as_bytes()).expect("XML");
+            continue_on_claimed(&mut cib);
+            let entry = nodes(cib.root()).nth(1).and_then(|it| it.history("vm")?.last()).unwrap();
+            assert_eq!(entry.rc() == Some(ocf::NOT_RUNNING), is_replaced, "{last}");
+        }
     }
 
     #[test]

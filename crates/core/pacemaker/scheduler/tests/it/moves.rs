@@ -1,6 +1,7 @@
 //! Starts, stops, moves and migrations of a single resource.
 
 use crate::cluster::{TestCluster, entry, graph_actions};
+use crate::planned::{PLANNED, changes, cpu, location, without_probes};
 
 const EVERY_10S: &str =
     r#"<operations><op id="db-mon" name="monitor" interval="10s"/></operations>"#;
@@ -245,4 +246,21 @@ fn a_migration_does_not_span_a_restart_of_the_targets_connection() {
         small.actions(),
         ["far_start_0 one", "far_stop_0 one", "vm_start_0 far", "vm_stop_0 one"]
     );
+}
+
+/// [SCHED-43]
+#[test]
+fn a_dependent_does_not_confine_a_resource_to_the_node_that_its_optional_primary_fills() {
+    let small = without_probes(2)
+        .option("placement-strategy", "utilization")
+        .node_set(0, &cpu("one", 5))
+        .node_set(1, &cpu("two", 2))
+        .primitive("db", &[], &cpu("db", 1))
+        .primitive("cache", &[], &cpu("cache", 2))
+        .primitive("app", &[], "")
+        .constraint("<rsc_colocation id='near' rsc='db' with-rsc='cache' score='100'/>")
+        .constraint("<rsc_colocation id='with' rsc='app' with-rsc='db' score='INFINITY'/>")
+        .constraint(&(location("app", "one", "-INFINITY") + &location("cache", "one", "-INFINITY")))
+        .status(PLANNED);
+    assert_eq!(changes(&small), ["cache_start_0 two", "db_start_0 one"]);
 }

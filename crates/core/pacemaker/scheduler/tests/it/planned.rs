@@ -545,23 +545,6 @@ fn an_interleaved_instance_is_not_paired_on_a_full_node() {
 
 /// [SCHED-43]
 #[test]
-fn a_dependent_does_not_confine_a_resource_to_the_node_that_its_optional_primary_fills() {
-    let small = without_probes(2)
-        .option("placement-strategy", "utilization")
-        .node_set(0, &cpu("one", 5))
-        .node_set(1, &cpu("two", 2))
-        .primitive("db", &[], &cpu("db", 1))
-        .primitive("cache", &[], &cpu("cache", 2))
-        .primitive("app", &[], "")
-        .constraint("<rsc_colocation id='near' rsc='db' with-rsc='cache' score='100'/>")
-        .constraint("<rsc_colocation id='with' rsc='app' with-rsc='db' score='INFINITY'/>")
-        .constraint(&(location("app", "one", "-INFINITY") + &location("cache", "one", "-INFINITY")))
-        .status(PLANNED);
-    assert_eq!(changes(&small), ["cache_start_0 two", "db_start_0 one"]);
-}
-
-/// [SCHED-43]
-#[test]
 fn an_interleaved_group_is_paired_where_all_its_members_fit() {
     let members = primitive("fs", &[], &cpu("fs", 1)) + &primitive("db", &[], &cpu("db", 2));
     let group = collective("group", "pair", &[], &members);

@@ -6,6 +6,7 @@ use super::kit::{Kit, join_request, message, plan, start};
 use super::rules::{START, fenced, fencing, last_call};
 use crate::fsm::{Signal, State};
 use crate::nodes::JoinPhase;
+use crate::nodes::status::{Fields, node_state};
 use crate::runtime::{Exit, Timer};
 
 /// Node 2 has the newest CIB, and the CIB manager answers the sync with `rc`.
@@ -197,5 +198,16 @@ fn a_shutdown_request_is_repeated_only_if_the_cib_lacks_it() {
         kit.input(Input::Stop);
         kit.advance(6);
         assert_eq!(kit.count("peer", &["req_shutdown"]), expected);
+    }
+}
+
+#[test]
+fn below_pacemaker_3_the_state_of_a_joined_node_has_words() {
+    let mut kit = Kit::idle_dc();
+    for (feature_set, has_words) in [("3.19.6", true), ("3.20.0", false)] {
+        kit.core.fsm.set_feature_set(pcmk_types::FeatureSet::parse(feature_set));
+        let state = node_state(&kit.core.nodes, &kit.core.fsm, 2, Fields::ALL).expect("a member");
+        let values = ["in_ccm", "crmd"].map(|name| state.root().attr(name));
+        assert_eq!(values == [Some("true"), Some("online")], has_words, "{values:?}");
     }
 }

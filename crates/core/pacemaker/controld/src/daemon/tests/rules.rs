@@ -414,17 +414,6 @@ fn a_node_lost_during_its_shutdown_may_run_resources() {
 }
 
 #[test]
-fn below_pacemaker_3_the_state_of_a_joined_node_has_words() {
-    let mut kit = Kit::idle_dc();
-    for (feature_set, has_words) in [("3.19.6", true), ("3.20.0", false)] {
-        kit.core.fsm.set_feature_set(pcmk_types::FeatureSet::parse(feature_set));
-        let state = node_state(&kit.core.nodes, &kit.core.fsm, 2, Fields::ALL).expect("a member");
-        let values = ["in_ccm", "crmd"].map(|name| state.root().attr(name));
-        assert_eq!(values == [Some("true"), Some("online")], has_words, "{values:?}");
-    }
-}
-
-#[test]
 fn a_shutdown_request_is_deleted_when_its_node_leaves() {
     let mut kit = Kit::idle_dc();
     kit.sent.clear();

@@ -27,6 +27,11 @@ impl Transition {
         } else if self.has_claims && self.has_succeeded(Action::is_probe) {
             // [CLAIM-6] Only the probe's result shows whether the parameters are current.
             Some("Claims verified")
+        } else if self.has_claims
+            && self.has_succeeded(|it| it.header.operation == Task::MigrateFrom)
+        {
+            // [PLAN-22] The claim on the target has had no probe yet.
+            Some("Migration completed")
         } else if has_monitor_result {
             // [CTRL-87] If the transition has changed the role, the entry must be deleted.
             Some("First result of a delayed monitor")

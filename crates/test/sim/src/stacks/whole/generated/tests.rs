@@ -516,11 +516,13 @@ fn a_guest_arrives_on_a_node_whose_pacemaker_has_shut_down() {
     assert_eq!(verdict(&case, &case.config), None);
 }
 
-/// [MIGRATE-12]
+/// [MIGRATE-12, PLAN-22]
 #[test]
-fn no_dependent_starts_after_a_migration_to_a_refreshed_target() {
-    let case = super::moves::migration(266_022);
-    assert_eq!(verdict(&case, &case.config), None);
+fn the_guarantees_hold_for_a_migration_to_a_target_that_has_only_a_claim() {
+    for seed in [266_022, 268_299] {
+        let case = super::moves::migration(seed);
+        assert_eq!(verdict(&case, &case.config), None, "{seed}");
+    }
 }
 
 /// [PLAN-14] The seed's `on-fail=standby` would exempt the forecast from the comparison.
