@@ -138,7 +138,7 @@ impl Clients {
         if is_trusted && name.is_some_and(is_daemon_name) {
             session.mark_as_daemon();
         }
-        session.is_sbd = name.is_some_and(sbd_view::is_sbd_name);
+        session.is_sbd = name.is_some_and(messaging::ipc::is_sbd_name);
         let name = name.map_or_else(|| client.peer.pid.to_string(), str::to_string);
         self.registry.set_name(conn, &name);
     }

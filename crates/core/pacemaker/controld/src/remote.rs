@@ -52,7 +52,8 @@ struct RemoteNode {
     address: String,
     greeting: Greeting,
     sessions: Sessions,
-    /// The node is shutting down because it has failed the check of its watchdog.
+    /// The node is shutting down without the protection of its watchdog: it has failed the check, or
+    /// leaves its resources running in maintenance.
     lacks_watchdog: bool,
     /// The node has requested a shutdown.
     is_shutting_down: bool,
@@ -96,7 +97,7 @@ impl RemoteNodes {
         let all = self.by_key.values();
         let connected =
             all.filter(|node| node.connection.is_active() && !node.connection.is_guest());
-        connected.map(|node| (node.name.as_str(), !node.lacks_watchdog))
+        connected.map(|it| (it.name.as_str(), !it.lacks_watchdog && !it.sessions.is_sbd_denied))
     }
 
     /// Handles `crm_node --remove`.
@@ -323,8 +324,9 @@ impl Remote<'_> {
     /// After an acknowledgement, the executor runs until its connection is stopped.
     fn on_shutdown_request(&mut self, key: &str) {
         let RemoteStatus { rt, attrd, .. } = &mut self.status;
-        let Some(RemoteNode { name, stream: Some(stream), is_shutting_down, .. }) =
-            self.state.by_key.get_mut(key)
+        let Some(RemoteNode {
+            name, stream: Some(stream), is_shutting_down, lacks_watchdog, ..
+        }) = self.state.by_key.get_mut(key)
         else {
             return;
         };
@@ -332,6 +334,7 @@ impl Remote<'_> {
         *is_shutting_down = true;
         let answer = if self.state.in_maintenance.contains(key) {
             rt.log(Level::Notice, format!("Not stopping resources on {name}: it is unmanaged"));
+            *lacks_watchdog = true;
             "shutdown_nack"
         } else {
             let time = rt.epoch_s().to_string();

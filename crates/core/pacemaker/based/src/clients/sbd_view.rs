@@ -11,11 +11,6 @@ use pcmk_types::FeatureSet;
 /// The feature set of Pacemaker 2.1.8, the first version that refuses a newer CIB.
 const FEATURE_SET_MAX: FeatureSet = FeatureSet::new(3, 19, 5);
 
-/// Whether a client is one of sbd's processes, such as `sbd:pcmk`.
-pub(super) fn is_sbd_name(name: &str) -> bool {
-    name.starts_with("sbd:")
-}
-
 /// Translates a reply or a notification. Returns `None` if it needs no change.
 pub(super) fn translate(message: &str) -> Option<String> {
     let mut message = Document::parse(message.as_bytes()).ok()?;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use ha_xml::{Document, Form, NodeRef};
-use messaging::ipc::{Codec, Flags, acknowledgement};
+use messaging::ipc::{Codec, Flags, acknowledgement, is_sbd_name};
 use pcmk_types::codes::ExitCode;
 use sansio::edge::{Channel, Conn, Frame, Level, Output};
 use sansio::mutant;
@@ -22,6 +22,7 @@ const SESSION_ID_MAX: usize = 128;
 const QUEUE_MAX: usize = 16;
 /// The largest message that is relayed: a stream's limit of 20 MiB, less the proxy's own element.
 const RELAY_MAX: usize = (20 << 20) - 4096;
+const EACCES: i32 = -13;
 /// The prefix of the client IDs of sessions with the controller.
 const CLIENT_PREFIX: &str = "remote:";
 
@@ -40,21 +41,26 @@ struct Relay {
     last_request: i32,
     /// The number that the remote client gave its latest request.
     client_request: i32,
+    is_sbd: bool,
 }
 
 /// The sessions of one stream, by the IDs that the remote node gave them.
 #[derive(Debug, Default)]
-pub(super) struct Sessions(BTreeMap<String, Session>);
+pub(super) struct Sessions {
+    by_id: BTreeMap<String, Session>,
+    /// [FENCE-32] ACLs have refused sbd's last query of the CIB, so it does not guard the node.
+    pub(super) is_sbd_denied: bool,
+}
 
 impl Sessions {
     pub(super) fn len(&self) -> usize {
-        self.0.len()
+        self.by_id.len()
     }
 
     /// Closes the local side of all sessions after the stream has ended. The node drops its side
     /// itself.
     pub(super) fn close(&mut self, rt: &mut Runtime) {
-        std::mem::take(&mut self.0).into_values().for_each(|session| session.close(rt));
+        std::mem::take(self).by_id.into_values().for_each(|session| session.close(rt));
     }
 }
 
@@ -86,7 +92,7 @@ impl Proxy<'_> {
         let id = message.attr("lrmd_ipc_session").filter(|id| id.len() <= SESSION_ID_MAX)?;
         match message.attr("lrmd_ipc_op")? {
             "new" => self.open(id, message.attr("lrmd_ipc_server").unwrap_or_default(), may_open),
-            "destroy" => self.sessions.0.remove(id)?.close(self.rt),
+            "destroy" => self.sessions.by_id.remove(id)?.close(self.rt),
             "request" => return self.on_request(id, message),
             _ => {}
         }
@@ -95,7 +101,7 @@ impl Proxy<'_> {
 
     /// Handles an input from the daemon of a session.
     pub(super) fn on_daemon(&mut self, id: &str, input: LinkInput<'_>) {
-        let Some(Session::Daemon(relay)) = self.sessions.0.get_mut(id) else { return };
+        let Some(Session::Daemon(relay)) = self.sessions.by_id.get_mut(id) else { return };
         let frame = match input {
             LinkInput::Connected => {
                 let (conn, queue) = (relay.conn, relay.queue.take().unwrap_or_default());
@@ -106,23 +112,43 @@ impl Proxy<'_> {
             LinkInput::Frame(frame) => frame,
             LinkInput::Closed(_) => return self.end(id),
         };
-        let request = relay.client_request;
+        let (request, is_sbd) = (relay.client_request, relay.is_sbd);
         match self.codec.read(frame) {
             Ok(read) if read.text.len() > RELAY_MAX => self.refuse(id, "a message is too large"),
             Ok(read) => {
                 let is_response = frame.channel == Channel::Response
                     || read.flags.contains(Flags::PROXIED_RESPONSE);
+                if is_sbd && is_response {
+                    self.on_reply_to_sbd(&read.text);
+                }
                 self.relay(id, is_response.then_some(request), &read.text);
             }
             Err(error) => self.refuse(id, &error.to_string()),
         }
     }
 
+    fn on_reply_to_sbd(&mut self, text: &[u8]) {
+        let Ok(reply) = Document::parse(text) else { return };
+        if reply.root().attr("cib_op") != Some("cib_query") {
+            return;
+        }
+        let is_denied = number(reply.root(), "cib_rc") == Some(EACCES);
+        if is_denied && !self.sessions.is_sbd_denied {
+            let node = self.node;
+            let text = format!(
+                "Remote node {node} cannot be fenced by its watchdog, because ACLs keep its sbd \
+                 from reading the CIB. Give the ACL user {node} read access to /cib"
+            );
+            self.rt.log(Level::Error, text);
+        }
+        self.sessions.is_sbd_denied = is_denied;
+    }
+
     /// Sends a message to a client of the controller. Returns whether that is still connected.
     pub(super) fn send_to_client(&mut self, client: &str, message: &Document) -> bool {
         let is_client =
             |session: &Session| matches!(session, Session::Controller(id) if id == client);
-        let found = self.sessions.0.iter().find(|(_, session)| is_client(session));
+        let found = self.sessions.by_id.iter().find(|(_, session)| is_client(session));
         let Some(id) = found.map(|(id, _)| id.clone()) else { return false };
         self.relay(&id, None, message.to_text(Form::UNFORMATTED).as_bytes());
         true
@@ -138,7 +164,7 @@ impl Proxy<'_> {
     /// [REM-5] Opens a session with the controller or one of [`SERVICES`]. Any other service would
     /// treat the node as the cluster user, and the executor would then run any agent as root.
     fn open(&mut self, id: &str, service: &str, may_open: bool) {
-        if self.sessions.0.contains_key(id) {
+        if self.sessions.by_id.contains_key(id) {
             return self.refuse(id, "its ID is in use");
         }
         if !may_open || self.sessions.len() >= SESSIONS_MAX {
@@ -152,11 +178,17 @@ impl Proxy<'_> {
             let conn =
                 self.rt.connect(LinkId::Proxy { node: key, session: id.to_owned() }, service);
             let queue = Some(Vec::new());
-            Session::Daemon(Relay { conn, queue, last_request: 0, client_request: 0 })
+            Session::Daemon(Relay {
+                conn,
+                queue,
+                last_request: 0,
+                client_request: 0,
+                is_sbd: false,
+            })
         } else {
             return self.refuse(id, &format!("the service '{service:.64}' is not proxied"));
         };
-        self.sessions.0.insert(id.to_owned(), session);
+        self.sessions.by_id.insert(id.to_owned(), session);
     }
 
     fn on_request(&mut self, id: &str, message: NodeRef<'_>) -> Option<Document> {
@@ -168,7 +200,7 @@ impl Proxy<'_> {
         let client_request = number(message, "lrmd_ipc_msg_id").unwrap_or(0);
         let flags = number::<u32>(message, "lrmd_ipc_msg_flags").unwrap_or(0);
         let flags = Flags(flags) & Flags::CLIENT_RESPONSE;
-        match self.sessions.0.get_mut(id) {
+        match self.sessions.by_id.get_mut(id) {
             None => self.end(id),
             Some(Session::Controller(client)) => {
                 let client = client.clone();
@@ -180,6 +212,7 @@ impl Proxy<'_> {
             }
             Some(Session::Daemon(relay)) => {
                 name_attribute_host(&mut request, self.node);
+                relay.is_sbd |= request.root().attr("cib_clientname").is_some_and(is_sbd_name);
                 relay.client_request = client_request;
                 relay.last_request = messaging::counter::next(relay.last_request);
                 let (text, flags) = (request.to_text(Form::UNFORMATTED), flags | Flags::PROXIED);
@@ -228,7 +261,7 @@ impl Proxy<'_> {
     }
 
     fn end(&mut self, id: &str) {
-        if let Some(session) = self.sessions.0.remove(id) {
+        if let Some(session) = self.sessions.by_id.remove(id) {
             session.close(self.rt);
         }
         self.forward(&[("lrmd_ipc_op", "destroy"), ("lrmd_ipc_session", id)], None);
@@ -237,7 +270,7 @@ impl Proxy<'_> {
     fn forward(&mut self, attributes: &[(&str, &str)], body: Option<&[u8]>) {
         self.stream.forward(self.rt, attributes, body);
         if self.stream.discard_full_backlog() {
-            for id in self.sessions.0.keys().cloned().collect::<Vec<_>>() {
+            for id in self.sessions.by_id.keys().cloned().collect::<Vec<_>>() {
                 self.refuse(&id, "the node does not read its messages fast enough");
             }
         }

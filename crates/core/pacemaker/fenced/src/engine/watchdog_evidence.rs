@@ -15,6 +15,8 @@ use super::{Engine, EngineOutput, NotificationKind};
 const MAX_NODES: usize = 4096;
 /// The attribute of a poke that lists all nodes that the sender knows to have a watchdog.
 const KNOWN_ATTR: &str = "st_known_watchdogs";
+/// The attribute of a poke that lists all nodes that the sender knows to have none.
+const KNOWN_UNARMED_ATTR: &str = "st_known_without_watchdog";
 /// The attribute of a poke that names a remote node whose host must disconnect from it.
 const DISCONNECT_ATTR: &str = "st_disconnect";
 
@@ -47,6 +49,17 @@ impl WatchdogEvidence {
             && !mutant::active("FENCE-32/weaken")
     }
 
+    /// Adds what a peer or the file says about a node. Any of them may have missed the withdrawal of
+    /// its watchdog, so a "no" replaces a "yes", unless a controller reports on the node now.
+    fn merge(&mut self, node: String, has_watchdog: bool, is_peer: bool) {
+        if self.has_watchdog.len() >= MAX_NODES && !self.has_watchdog.contains_key(&node) {
+            return;
+        }
+        let is_present = is_peer || self.is_connected_remote(&node);
+        let known = self.has_watchdog.entry(node).or_insert(has_watchdog);
+        *known &= has_watchdog || is_present;
+    }
+
     /// Replaces a peer's report, or removes it if the peer has left.
     pub(super) fn replace_report(
         &mut self,
@@ -75,19 +88,23 @@ impl Engine {
         self.watchdog.is_enabled().then_some(&self.evidence.has_watchdog)
     }
 
-    /// Adds what a peer or an earlier run of this fencer knows about nodes that are unknown here.
+    /// Adds what a peer or an earlier run of this fencer knows.
     pub fn restore_watchdogs(&mut self, stored: BTreeMap<String, bool>) {
         for (node, has_watchdog) in stored {
-            self.evidence.has_watchdog.entry(node).or_insert(has_watchdog);
+            let is_peer = self.nodes.is_peer(&node);
+            self.evidence.merge(node, has_watchdog, is_peer);
         }
     }
 
     /// [FENCE-32] Assumes that the active peers that watchdog fencing covers have a watchdog,
-    /// unless they have reported otherwise. A controller that sends no reports, such as
+    /// unless they report otherwise now. A controller that sends no reports, such as
     /// Pacemaker's, exits if its node has no watchdog, so the peer's presence is evidence.
     pub(super) fn presume_watchdogs(&mut self) {
         for peer in self.nodes.peers().iter().filter(|peer| self.watchdog.covers(peer)) {
-            self.evidence.has_watchdog.entry(peer.to_ascii_lowercase()).or_insert(true);
+            let peer = peer.to_ascii_lowercase();
+            if !self.evidence.reports.contains_key(&peer) {
+                self.evidence.has_watchdog.insert(peer, true);
+            }
         }
     }
 
@@ -104,8 +121,10 @@ impl Engine {
         for (name, value) in report.attributes() {
             message.set(name, &value);
         }
-        let armed = self.evidence.has_watchdog.iter().filter(|(_, is_armed)| **is_armed);
-        message.set(KNOWN_ATTR, &Vec::from_iter(armed.map(|(node, _)| node.as_str())).join(" "));
+        for (attribute, is_armed) in [(KNOWN_ATTR, true), (KNOWN_UNARMED_ATTR, false)] {
+            let nodes = self.evidence.has_watchdog.iter().filter(|(_, it)| **it == is_armed);
+            message.set(attribute, &Vec::from_iter(nodes.map(|(node, _)| node.as_str())).join(" "));
+        }
         self.out.push(EngineOutput::Send { to: None, text: message.to_xml() });
     }
 
@@ -127,10 +146,11 @@ impl Engine {
         let Some(report) = WatchdogReport::read(poke.node(poke.root())) else { return };
         let presumed = report.presumed.clone();
         self.evidence.replace_report(now, from, Some(report), &mut self.watchdog);
-        let free_slots = MAX_NODES.saturating_sub(self.evidence.has_watchdog.len());
-        let armed_nodes = poke.attr(KNOWN_ATTR).unwrap_or_default().split_whitespace();
-        let armed_nodes = armed_nodes.chain(presumed.iter().map(String::as_str)).take(free_slots);
-        self.restore_watchdogs(armed_nodes.map(|node| (node.to_ascii_lowercase(), true)).collect());
+        let listed = |attribute| poke.attr(attribute).unwrap_or_default().split_whitespace();
+        let armed = listed(KNOWN_ATTR).chain(presumed.iter().map(String::as_str));
+        let all =
+            armed.map(|it| (it, true)).chain(listed(KNOWN_UNARMED_ATTR).map(|it| (it, false)));
+        self.restore_watchdogs(all.map(|(node, it)| (node.to_ascii_lowercase(), it)).collect());
     }
 }
 
@@ -140,4 +160,26 @@ fn poke() -> Message {
     let mut message = Message::new("stonith_command");
     message.set("t", SERVICE).set("st_op", "poke");
     message
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_withdrawal_prevails_unless_the_node_is_present() {
+        for answers in [[true, false], [false, true]] {
+            let mut evidence = WatchdogEvidence::default();
+            answers.into_iter().for_each(|it| evidence.merge("n3".into(), it, false));
+            assert!(!evidence.is_known_to_have_watchdog("n3"), "{answers:?}");
+        }
+        let mut evidence = WatchdogEvidence::default();
+        let report = WatchdogReport { armed: vec!["far".into()], ..WatchdogReport::default() };
+        evidence.reports.insert("n2".into(), report);
+        for (node, is_peer) in [("n2", true), ("far", false)] {
+            evidence.has_watchdog.insert(node.into(), true);
+            evidence.merge(node.into(), false, is_peer);
+            assert!(evidence.is_known_to_have_watchdog(node), "{node}");
+        }
+    }
 }

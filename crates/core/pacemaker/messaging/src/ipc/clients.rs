@@ -180,6 +180,11 @@ impl Clients {
     }
 }
 
+/// Whether a client is one of sbd's processes, such as `sbd:pcmk`.
+pub fn is_sbd_name(name: &str) -> bool {
+    name.starts_with("sbd:")
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

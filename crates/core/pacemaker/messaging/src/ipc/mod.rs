@@ -26,7 +26,7 @@ mod codec;
 mod parts;
 
 pub use ack::acknowledgement;
-pub use clients::{Client, Clients, Users};
+pub use clients::{Client, Clients, Users, is_sbd_name};
 pub use codec::{BUFFER_DEFAULT, BUFFER_MIN, Codec, Flags, IpcError, IpcMessage, uncompressed};
 pub use parts::{HeaderFormat, MultipartCodec, sender_accepts_parts};
 

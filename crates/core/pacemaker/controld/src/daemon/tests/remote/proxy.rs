@@ -68,6 +68,21 @@ fn responses_and_events_are_relayed_until_the_stream_ends() {
     assert_eq!(kit.conn("cib_ro"), None);
 }
 
+/// [FENCE-32]
+#[test]
+fn a_node_has_no_watchdog_while_acls_keep_its_sbd_from_reading_the_cib() {
+    let mut kit = monitored();
+    open(&mut kit, "a", "cib_ro");
+    request(&mut kit, "a", "<cib_command cib_op='register' cib_clientname='sbd:pcmk'/>");
+    let conn = kit.conn("cib_ro").expect("a session");
+    for (rc, has_watchdog) in [(-13, false), (0, true)] {
+        let reply = format!("<cib-reply cib_op='cib_query' cib_rc='{rc}'/>");
+        let frame = Codec::default().event(1, Flags::PROXIED_RESPONSE, reply.as_bytes());
+        kit.input(Input::Frame { conn, frame: frame.expect("short") });
+        assert_eq!(Vec::from_iter(kit.core.remotes.watchdogs()), [("far", has_watchdog)]);
+    }
+}
+
 #[test]
 fn an_update_without_a_host_is_for_the_remote_node() {
     let mut kit = monitored();
