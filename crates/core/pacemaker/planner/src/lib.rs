@@ -206,20 +206,7 @@ impl Planner {
         }
         // Each of these corrections reads the whole history.
         if has_migrations {
-            // This compares the recorded times, which the later corrections change.
-            if !options.fencing_enabled && !options.shutdown_lock {
-                migrations::assume_left_unfenced_source(&mut input);
-            }
-            connection_hosts::drop_finished(&mut input);
-            unprobed_targets::assume_reached(&mut input);
-            unprobed_targets::continue_on_claimed(&mut input);
-            migrations::drop_stale_migrate_from(&mut input);
-            migrations::settle_unanswered(&mut input);
-            migrations::drop_unfinished_on_source(&mut input);
-            migrations::assume_started_on_target(&mut input);
-            if lacks_quorum && options.no_quorum != NoQuorumPolicy::Ignore {
-                migrations::suspend_until_fencing(&mut input);
-            }
+            correct_migrations(&mut input, options, lacks_quorum);
         }
         self.notable.update(&input);
         late_arrivals::claim_on_targets(&mut input, &self.notable, &doubts);
@@ -268,6 +255,23 @@ impl Planner {
         let is_new = self.contradicted.iter().all(|it| it.holder != holder);
         self.contradicted.extend(is_new.then(|| corrections::Contradicted::new(holder)));
         is_new
+    }
+}
+
+fn correct_migrations(input: &mut Document, options: &ClusterOptions, lacks_quorum: bool) {
+    // This compares the recorded times, which the later corrections change.
+    if !options.fencing_enabled && !options.shutdown_lock {
+        migrations::assume_left_unfenced_source(input);
+    }
+    connection_hosts::drop_finished(input);
+    unprobed_targets::assume_reached(input);
+    unprobed_targets::continue_on_claimed(input);
+    migrations::drop_stale_migrate_from(input);
+    migrations::settle_unanswered(input);
+    migrations::drop_unfinished_on_source(input);
+    migrations::assume_started_on_target(input);
+    if lacks_quorum && options.no_quorum != NoQuorumPolicy::Ignore {
+        migrations::suspend_until_fencing(input);
     }
 }
 

@@ -21,17 +21,15 @@ impl Transition {
             _ => false,
         };
         let has_monitor_result = std::mem::take(&mut self.delayed_monitors.has_new_result);
+        // [PLAN-22] The claim on a migration's target is probed only after the `migrate_from`.
+        let concerns_claim =
+            |it: &Action| it.is_probe() || it.header.operation == Task::MigrateFrom;
         if self.has_recovered_role_change() && !mutant::active("CTRL-66/remove") {
             // [CTRL-66] The recovery has left the instance below its role.
             Some("Instance recovered")
-        } else if self.has_claims && self.has_succeeded(Action::is_probe) {
+        } else if self.has_claims && self.has_succeeded(concerns_claim) {
             // [CLAIM-6] Only the probe's result shows whether the parameters are current.
             Some("Claims verified")
-        } else if self.has_claims
-            && self.has_succeeded(|it| it.header.operation == Task::MigrateFrom)
-        {
-            // [PLAN-22] The claim on the target has had no probe yet.
-            Some("Migration completed")
         } else if has_monitor_result {
             // [CTRL-87] If the transition has changed the role, the entry must be deleted.
             Some("First result of a delayed monitor")
