@@ -23,7 +23,7 @@ pub(super) const MUTANTS: &[(&str, Generated, u64)] = &[
     ("SCHED-35/remove", Random, 33172),
     ("SCHED-39/remove", Random, 42005),
     ("SCHED-40/remove", Random, 36656),
-    ("SCHED-41/remove", Random, 6114),
+    ("SCHED-41/remove", Random, 40937),
     ("SCHED-43/remove", Random, 41871),
     ("SCHED-52/remove", Random, 55385),
     ("TRANS-11/remove", Random, 964),
