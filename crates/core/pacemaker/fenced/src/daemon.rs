@@ -23,7 +23,7 @@ use crate::permit::unfenced_recovery;
 use crate::read_config::{ReadConfigError, ReadConfigJob};
 use clients::{ClientRequest, Sessions};
 use config_loader::ConfigLoader;
-use watchdog_file::WatchdogFile;
+use watchdog_file::{WatchdogFile, has_unmanaged_services};
 
 /// The limit on the outputs of one input, which may complete all pending work and notify every
 /// client.
@@ -142,7 +142,8 @@ impl Fencer {
                 break;
             }
         }
-        if let Some(watchdogs) = self.engine.as_ref().and_then(Engine::known_watchdogs) {
+        let engine = self.engine.as_ref().filter(|_| !self.is_shutting_down);
+        if let Some(watchdogs) = engine.and_then(Engine::known_watchdogs) {
             self.watchdog_file.sync(watchdogs, &mut self.out);
         }
     }
@@ -352,6 +353,15 @@ impl Fencer {
     fn stop(&mut self, now: Now) {
         self.log(Level::Info, format!("Terminating with {} clients", self.sessions.count()));
         self.is_shutting_down = true;
+        let cib = self.cib.as_ref().and_then(CibCopy::document);
+        let is_unmanaged = cib.is_some_and(|cib| has_unmanaged_services(cib.root()));
+        let watchdogs = self.engine.as_ref().and_then(|engine| match is_unmanaged {
+            true => engine.watchdogs_of_absent_nodes(),
+            false => engine.known_watchdogs().cloned(),
+        });
+        if let Some(watchdogs) = watchdogs {
+            self.watchdog_file.sync_at_once(&watchdogs, &mut self.out);
+        }
         match &mut self.cluster {
             Some(cluster) => cluster.leave(now),
             None => self.out.push(Output::Exit { code: 0 }),

@@ -3,6 +3,8 @@
 
 use std::collections::BTreeMap;
 
+use ha_xml::NodeRef;
+use pcmk_types::boolean::{is_true, parse_boolean};
 use sansio::edge::{FileStep, FileStepResult, FilesId, FilesOutcome, Lane, Level, Output};
 
 use super::{Outputs, log};
@@ -23,9 +25,13 @@ pub(super) struct WatchdogFile {
 impl WatchdogFile {
     /// Reads the file on the first call, and afterwards rewrites it if it differs from `watchdogs`.
     pub(super) fn sync(&mut self, watchdogs: &BTreeMap<String, bool>, out: &mut Outputs) {
-        if self.is_busy {
-            return;
+        if !self.is_busy {
+            self.sync_at_once(watchdogs, out);
         }
+    }
+
+    /// Like [`Self::sync`], but queues the write behind a pending one, because the fencer is exiting.
+    pub(super) fn sync_at_once(&mut self, watchdogs: &BTreeMap<String, bool>, out: &mut Outputs) {
         let steps = match &mut self.stored {
             None => vec![FileStep::Read { name: FILE.into(), max: MAX_FILE_BYTES }],
             Some(stored) if stored == watchdogs => return,
@@ -73,6 +79,17 @@ impl WatchdogFile {
     }
 }
 
+/// Whether a setting lets a node shut down while its services keep running. Rules and precedence are
+/// ignored, because a rule can begin to apply at any time.
+pub(super) fn has_unmanaged_services(cib: NodeRef<'_>) -> bool {
+    let elements = cib.child("configuration").into_iter().flat_map(NodeRef::descendants);
+    elements.filter(|it| it.is("nvpair")).any(|pair| match pair.attr("name") {
+        Some("maintenance-mode" | "maintenance") => is_true(pair.attr("value")),
+        Some("is-managed") => pair.attr("value").and_then(parse_boolean) == Some(false),
+        _ => false,
+    })
+}
+
 fn encode(watchdogs: &BTreeMap<String, bool>) -> Vec<u8> {
     let line = |(node, is_armed): (&String, &bool)| {
         format!("{node} {}\n", if *is_armed { "yes" } else { "no" }).into_bytes()
@@ -93,4 +110,23 @@ fn decode(bytes: &[u8]) -> BTreeMap<String, bool> {
 fn the_file_has_a_line_for_each_node() {
     let watchdogs = decode(b"N1 yes\ndamaged\nn2 no\nn3 ye");
     assert_eq!(encode(&watchdogs), b"n1 yes\nn2 no\nn3 no\n");
+}
+
+#[cfg(test)]
+#[test]
+fn maintenance_and_unmanaged_resources_can_leave_services() {
+    for (name, value, expected) in [
+        ("maintenance-mode", "true", true),
+        ("maintenance", "on", true),
+        ("maintenance", "off", false),
+        ("is-managed", "false", true),
+        ("is-managed", "default", false),
+        ("standby", "on", false),
+    ] {
+        let text = format!(
+            "<cib><configuration><nvpair name='{name}' value='{value}'/></configuration></cib>"
+        );
+        let cib = ha_xml::Document::parse(text.as_bytes()).unwrap();
+        assert_eq!(has_unmanaged_services(cib.root()), expected, "{name}={value}");
+    }
 }

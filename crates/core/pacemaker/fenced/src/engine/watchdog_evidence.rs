@@ -96,6 +96,17 @@ impl Engine {
         }
     }
 
+    /// [FENCE-32] What to store when this fencer stops while services are unmanaged. A node that
+    /// stays can withdraw its watchdog later, and no fencer hears the last one do so.
+    pub fn watchdogs_of_absent_nodes(&self) -> Option<BTreeMap<String, bool>> {
+        let is_absent = |node: &str| {
+            node.eq_ignore_ascii_case(self.node_name())
+                || !(self.nodes.is_peer(node) || self.evidence.is_connected_remote(node))
+        };
+        let known = self.known_watchdogs()?.iter();
+        Some(known.map(|(node, is_armed)| (node.clone(), *is_armed && is_absent(node))).collect())
+    }
+
     /// [FENCE-32] Assumes that the active peers that watchdog fencing covers have a watchdog,
     /// unless they report otherwise now. A controller that sends no reports, such as
     /// Pacemaker's, exits if its node has no watchdog, so the peer's presence is evidence.

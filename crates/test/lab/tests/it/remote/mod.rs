@@ -121,3 +121,8 @@ fn a_connected_node_is_reset_by_sbd_on_request() {
 fn sbd_reads_the_cib_at_a_feature_set_above_that_of_its_libraries() {
     watchdog::cut_off_after_a_raise(Pair { cluster: Stack::Ours, remoted: Stack::Ours });
 }
+
+#[test]
+fn no_watchdog_is_trusted_after_a_stop_in_maintenance() {
+    watchdog::stopped_in_maintenance(Pair { cluster: Stack::Ours, remoted: Stack::Ours });
+}

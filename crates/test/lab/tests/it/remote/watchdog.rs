@@ -76,6 +76,21 @@ pub(super) fn released(pair: Pair) {
     assert!(!lab.history().contains(&"fence n3".to_owned()));
 }
 
+/// [FENCE-32] sbd exits after a clean shutdown, although the service keeps running.
+pub(super) fn stopped_in_maintenance(pair: Pair) {
+    let lab = guarded(pair);
+    let stored = |line: &str| format!("grep -x '{line}' /var/lib/pacemaker/watchdog-nodes");
+    lab.wait(1, &format!("{} && {}", stored("n2 yes"), stored("n3 yes")));
+    lab.ok(1, "crm_attribute --name maintenance-mode --update true");
+    lab.settle(1);
+    lab.order(&["stop", "3"]);
+    lab.wait(1, &stored("n3 no"));
+    lab.ok(1, &stored("n2 yes"));
+    // No fencer would hear the withdrawal of n2, which stops last.
+    lab.ok(1, "pacemakerd --shutdown");
+    lab.wait(1, &format!("! pidof pacemakerd && {}", stored("n2 no")));
+}
+
 /// The cluster would assume that the node resets itself, so the node refuses to take part.
 pub(super) fn without_sbd(pair: Pair) {
     let lab = start(pair, &[1, 2]);
