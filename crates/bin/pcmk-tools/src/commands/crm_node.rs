@@ -3,6 +3,8 @@
 //! The options are those of Pacemaker 2.1.9. The messages and exit statuses are those of 2.1.5,
 //! from which 2.1.9 differs only in wording.
 
+mod spare_id;
+
 use std::cmp::Ordering;
 use std::time::{Duration, Instant};
 
@@ -150,8 +152,7 @@ enum NodeError {
     #[error(
         "crm_node: Resources may be active on node {0}, and removing it would start \
          them a second time elsewhere. Stop them or fence the node first. If it is off, or you \
-         have stopped them by hand, run `stonith_admin --confirm {0}`. Until then, do not add a \
-         node, which could get the same ID"
+         have stopped them by hand, run `stonith_admin --confirm {0}`"
     )]
     MayBeActive(String),
     /// `node` is the name or "by ID", and `store` is the daemon or the CIB.
@@ -193,7 +194,7 @@ fn execute(command: Command<'_>, output: &mut Output) -> Result<(), NodeError> {
         Command::List => {
             let nodes = sorted(known_nodes()?);
             output.element(nodes_xml(&nodes));
-            for KnownNode { name, id, state } in &nodes {
+            for KnownNode { name, id, state, .. } in &nodes {
                 output.line(&format!("{id} {name} {state}"));
             }
         }
@@ -236,6 +237,8 @@ struct KnownNode {
     id: String,
     /// `member` or `lost`.
     state: String,
+    /// Whether Corosync's node list lacks the ID.
+    is_unlisted: bool,
 }
 
 impl KnownNode {
@@ -249,15 +252,22 @@ fn known_nodes() -> Result<Vec<KnownNode>, RequestError> {
     let reply = request::call(TOOL, Recipient::LocalController, Task::ListNodes, &[], None)?;
     let nodes = reply.data().into_iter().flat_map(NodeRef::elements).map(|node| {
         let attr = |name| node.attr(name).unwrap_or_default().to_owned();
-        KnownNode { name: attr("uname"), id: attr("id"), state: attr("in_ccm") }
+        KnownNode {
+            name: attr("uname"),
+            id: attr("id"),
+            state: attr("in_ccm"),
+            is_unlisted: is_true(node.attr("unlisted")),
+        }
     });
     Ok(nodes.collect())
 }
 
 fn nodes_xml(nodes: &[KnownNode]) -> Element {
-    Element::new("nodes").with_children(nodes.iter().map(|KnownNode { name, id, state }| {
-        Element::new("node").with("id", id).with("name", name).with("state", state)
-    }))
+    Element::new("nodes").with_children(nodes.iter().map(
+        |KnownNode { name, id, state, .. }| {
+            Element::new("node").with("id", id).with("name", name).with("state", state)
+        },
+    ))
 }
 
 fn sorted(mut nodes: Vec<KnownNode>) -> Vec<KnownNode> {
@@ -307,6 +317,7 @@ fn remove(node: &str) -> Result<(), NodeError> {
     let mut cib =
         CibSource::open(TOOL).map_err(|code| failed("CIB", code.modern()))?.quiet_if_missing();
     if let Some(name) = wait_until_empty(&mut cib, node).map_err(|code| failed("CIB", code))? {
+        release_id(&mut cib, &name)?;
         return Err(NodeError::MayBeActive(name));
     }
     let spellings = match is_id {
@@ -335,6 +346,39 @@ fn remove(node: &str) -> Result<(), NodeError> {
             .map_err(|code| failed("CIB", code))?;
     }
     cib.finish().map_err(|code| failed("CIB", code.modern()))
+}
+
+/// [REM-34] Gives a spare ID to a node that must stay in the CIB, if Corosync no longer lists its own.
+/// pcs gives that ID to the next new node, whose empty history would replace this node's.
+fn release_id(cib: &mut CibSource, name: &str) -> Result<(), NodeError> {
+    let known = known_nodes()?;
+    let is_listed = |id: &str| known.iter().any(|node| node.id == id && !node.is_unlisted);
+    let result = query_xpath(cib, "/cib").and_then(|live| {
+        let change = spare_id::Change::find(&live, name).filter(|it| !is_listed(&it.old_id));
+        change.map(|it| it.apply(cib, CallOptions::DRY_RUN).map(|()| it)).transpose()
+    });
+    let result = match result {
+        Ok(None) => return Ok(()),
+        Ok(Some(change)) => {
+            // A controller that still has the node in its cache would restore the former ID.
+            let key = [("id", change.old_id.as_str())];
+            request::send(TOOL, Recipient::LocalController, Task::RemoveNodeCache, &key)?;
+            change.apply(cib, CallOptions::empty()).map(|()| change)
+        }
+        Err(code) => Err(code),
+    };
+    crate::print::print_error(&match result {
+        Ok(spare_id::Change { old_id, new_id, .. }) => format!(
+            "crm_node: Node {name} stays in the CIB with the ID {new_id}, so that a new node can \
+             have the ID {old_id}\n"
+        ),
+        Err(code) => format!(
+            "crm_node: Could not release the ID of node {name}: {}. Do not add a node until this \
+             one is removed, because it could get the same ID\n",
+            code.text()
+        ),
+    });
+    Ok(())
 }
 
 /// Fails if the node stays a member. Removing a member would erase its resource history, and the

@@ -16,7 +16,7 @@ use sansio::Now;
 use sansio::edge::Level;
 
 use self::reader::OptionReader;
-use crate::links::cib::{CibLink, CibReply, CibRequest, Purpose};
+use crate::links::cib::{CibLink, CibReply, CibRequest, EACCES, Purpose};
 use crate::nodes::Nodes;
 use crate::runtime::{Runtime, Timer};
 use crate::xml::{add, element};
@@ -26,7 +26,6 @@ const BOOTSTRAP: &str = "cib-bootstrap-options";
 /// The options that a new DC writes.
 const DC_OPTIONS: [&str; 4] =
     ["have-watchdog", "dc-version", "cluster-infrastructure", "cluster-name"];
-const EACCES: i32 = -13;
 const SCHEMA_VALIDATION: i32 = -203;
 
 /// The effective values. Other parts only get a shared reference.

@@ -55,6 +55,9 @@ pub(crate) fn node_list(nodes: &Nodes) -> Document {
         if let Some(state) = peer.state {
             set(&mut list, entry, "in_ccm", state.name());
         }
+        if nodes.cache().is_unlisted(node) {
+            set(&mut list, entry, "unlisted", "true");
+        }
     }
     list
 }

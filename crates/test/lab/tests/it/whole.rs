@@ -85,3 +85,49 @@ fn a_node_is_not_removed_while_it_runs() {
     // The removal reaches the node list asynchronously, through the ring.
     wait_for("n2 forgotten", Duration::from_secs(30), || !nodes().contains("n2"));
 }
+
+/// [REM-34] pcs gives a new node the lowest free ID, even if the removal of its former owner has failed.
+#[test]
+fn a_new_node_does_not_erase_the_history_of_a_node_with_its_id() {
+    let mut spec = Spec::new(4);
+    (spec.mix, spec.dist) = (Mix::parse("ours").unwrap(), Some(tree()));
+    spec.members = vec![1, 2, 3];
+    let (lab, _machine) = light(spec);
+    lab.start_stack(&[1, 2, 3]).unwrap();
+    let run = |node: u32, line: &str| lab.run_in(node, &["sh", "-c", line]);
+    let wait = |line: &str| wait_for(line, Duration::from_secs(60), || run(1, line).is_ok());
+    let set_nodelist = |nodes: &[(u32, u32)]| {
+        let entry = |(id, number): &(u32, u32)| {
+            let address = format!("10.{}.0.{number}", lab::NET);
+            format!("node {{\\nnodeid: {id}\\nname: n{number}\\nring0_addr: {address}\\n }}\\n")
+        };
+        let list = String::from_iter(nodes.iter().map(entry));
+        let edit = format!(
+            "sed -i '/^nodelist {{/,/^}}/c nodelist {{\\n{list}}}' /etc/corosync/corosync.conf"
+        );
+        nodes.iter().for_each(|(_, number)| _ = run(*number, &edit).unwrap());
+        run(1, "corosync-cfgtool -R").unwrap();
+    };
+    wait("crm_mon -1 | grep 'Online: . n1 n2 n3'");
+    let service = "<configuration><resources><primitive id='db' class='ocf' provider='heartbeat' \
+        type='Dummy'/></resources><constraints><rsc_location id='prefer' rsc='db' node='n3' \
+        score='100'/></constraints></configuration>";
+    run(1, &format!("cibadmin -M -c -o configuration -X \"{service}\"")).unwrap();
+    wait("crm_resource -r db --locate | grep n3");
+    run(1, "crm_attribute -n maintenance-mode -v true && crm_resource --wait").unwrap();
+    lab.request(&["stop", "3"]).unwrap();
+
+    set_nodelist(&[(1, 1), (2, 2)]);
+    let refused = run(1, "crm_node --force --remove n3 2>&1; echo status $?").unwrap();
+    assert!(refused.contains("ID 2000000000") && refused.ends_with("status 107\n"), "{refused}");
+    set_nodelist(&[(1, 1), (2, 2), (3, 4)]);
+    lab.request(&["start", "4"]).unwrap();
+    wait("crm_mon -1 | grep 'Online: . n1 n2 n4'");
+    run(1, "crm_resource -r db --locate | grep n3").unwrap();
+
+    run(1, "stonith_admin --confirm n3").unwrap();
+    wait("crm_node --force --remove n3");
+    wait(
+        "cibadmin -Q -o nodes | grep 'id=.3. uname=.n4' && ! crm_mon -1 --exclude=fencing | grep n3",
+    );
+}

@@ -36,6 +36,7 @@ const TIMEOUT_MIN: Duration = Duration::from_secs(30);
 const TIMEOUT_PER_NODE: Duration = Duration::from_secs(10);
 const ETIME: i32 = -62;
 const ENXIO: i32 = -6;
+pub(crate) const EACCES: i32 = -13;
 
 pub(crate) type CibRequest<'a> = Call<'a, NodeRef<'a>>;
 

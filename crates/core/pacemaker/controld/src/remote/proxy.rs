@@ -10,6 +10,7 @@ use sansio::mutant;
 
 use super::stream::Stream;
 use crate::clients::is_for_users;
+use crate::links::cib::EACCES;
 use crate::links::ipc::LinkInput;
 use crate::runtime::{LinkId, Runtime};
 use crate::xml::{number, set_root};
@@ -22,7 +23,6 @@ const SESSION_ID_MAX: usize = 128;
 const QUEUE_MAX: usize = 16;
 /// The largest message that is relayed: a stream's limit of 20 MiB, less the proxy's own element.
 const RELAY_MAX: usize = (20 << 20) - 4096;
-const EACCES: i32 = -13;
 /// The prefix of the client IDs of sessions with the controller.
 const CLIENT_PREFIX: &str = "remote:";
 

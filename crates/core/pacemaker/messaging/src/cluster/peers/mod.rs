@@ -251,6 +251,11 @@ impl PeerCache {
         self.nodelist.get(&node.0).and_then(Option::as_deref)
     }
 
+    /// Whether Corosync has a node list that lacks this ID.
+    pub fn is_unlisted(&self, node: Node) -> bool {
+        !self.nodelist.is_empty() && !self.nodelist.contains_key(&node.0)
+    }
+
     fn has_other_id(&self, node: Node, name: &str) -> bool {
         let mut others = self.entries.values().filter(|peer| peer.is_named(name));
         others.any(|peer| peer.node.is_some_and(|other| other != node))

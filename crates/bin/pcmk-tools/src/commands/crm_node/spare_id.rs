@@ -1,0 +1,84 @@
+//! Moves a cluster node's entries in the CIB to an ID that no real node has.
+
+use std::ops::Range;
+
+use ha_xml::patchset::{self, AttrOrder};
+use ha_xml::{Document, NodeRef};
+use pcmk_proto::cib::{Call, CallOptions, Operation};
+use pcmk_types::codes::ReturnCode;
+
+use crate::cib_source::CibSource;
+
+/// These IDs fit a signed 32-bit number, as which some clients read them.
+const SPARE_IDS: Range<u32> = 2_000_000_000..2_000_100_000;
+
+/// A change of one node's ID in both the configuration and the status.
+pub(super) struct Change {
+    pub(super) old_id: String,
+    pub(super) new_id: String,
+    patch: Document,
+}
+
+impl Change {
+    /// Returns `None` if no cluster node has this name, or if it has a spare ID already.
+    pub(super) fn find(cib: &Document, name: &str) -> Option<Self> {
+        let mut states = cib_status::cluster_nodes(cib.root());
+        let old_id = states.find(|it| it.name().eq_ignore_ascii_case(name))?.id();
+        if SPARE_IDS.contains(&old_id.parse().ok()?) {
+            return None;
+        }
+        let with_id = |id: &str| {
+            let nodes = cib.root().child("configuration").and_then(|it| it.child("nodes"));
+            let all = nodes.into_iter().chain(cib.root().child("status"));
+            let entries = all.flat_map(NodeRef::elements);
+            Vec::from_iter(entries.filter(|it| it.xml_id() == Some(id)).map(NodeRef::id))
+        };
+        let new_id = SPARE_IDS.map(|id| id.to_string()).find(|id| with_id(id).is_empty())?;
+        let mut changed = cib.snapshot();
+        for entry in with_id(old_id) {
+            changed.set_attr(entry, "id", &new_id).ok()?;
+        }
+        let mut patch = patchset::diff(cib, &changed, AttrOrder::Ignored)?;
+        // Without a version, the patch applies even if another node's status has changed meanwhile.
+        patch.remove(patch.root().child("version")?.id()).ok()?;
+        Some(Self { old_id: old_id.to_owned(), new_id, patch })
+    }
+
+    pub(super) fn apply(
+        &self,
+        cib: &mut CibSource,
+        options: CallOptions,
+    ) -> Result<(), ReturnCode> {
+        let call = Call::new(Operation::ApplyPatch).with(CallOptions::SYNC_CALL | options);
+        cib.execute(Call { data: Some(self.patch.root()), ..call })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::cib_source::query_xpath;
+
+    #[test]
+    fn a_node_keeps_its_attributes_and_history_under_an_unused_id() {
+        let text = r#"<cib validate-with="pacemaker-3.9" crm_feature_set="3.16.1" epoch="1"
+            num_updates="0" admin_epoch="0"><configuration><crm_config/><nodes>
+            <node id="2000000000" uname="n2"/><node id="3" uname="n3"><instance_attributes
+            id="nodes-3"><nvpair id="nodes-3-m" name="maintenance" value="on"/>
+            </instance_attributes></node></nodes><resources/><constraints/></configuration>
+            <status><node_state id="3" uname="n3"><lrm id="3"><lrm_resources><lrm_resource id="db"/>
+            </lrm_resources></lrm></node_state></status></cib>"#;
+        let before = Document::parse(text.as_bytes()).unwrap();
+        let change = Change::find(&before, "N3").unwrap();
+        let mut cib = CibSource::in_memory("crm_node", before);
+        change.apply(&mut cib, CallOptions::empty()).unwrap();
+        for kept in [
+            "//node[@id='2000000001'][@uname='n3']//nvpair[@name='maintenance']",
+            "//node_state[@id='2000000001'][@uname='n3']//lrm_resource[@id='db']",
+        ] {
+            assert!(query_xpath(&mut cib, kept).is_ok(), "{kept}");
+        }
+        assert!(query_xpath(&mut cib, "//node[@id='3'] | //node_state[@id='3']").is_err());
+        assert!(Change::find(&cib.into_document().unwrap(), "n3").is_none());
+    }
+}
