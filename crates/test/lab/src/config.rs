@@ -154,12 +154,17 @@ pub struct Cib {
     pub clones: Vec<CloneResource>,
     /// The oldest suite among the nodes, unless some have Pacemaker 2.
     pub suite: Option<Suite>,
+    /// Whether the CIB has the versions of a new Systole cluster instead of Pacemaker 2.1.5's.
+    pub is_new_cluster: bool,
 }
 
 impl fmt::Display for Cib {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (feature_set, schema) =
-            self.suite.map_or(("3.16.1", "3.9"), |suite| (suite.feature_set(), "4.0"));
+        let (feature_set, schema) = match self.suite {
+            Some(suite) => (suite.feature_set(), "4.0"),
+            None if self.is_new_cluster => ("3.19.6", "3.10"),
+            None => ("3.16.1", "3.9"),
+        };
         writeln!(
             f,
             "<cib crm_feature_set=\"{feature_set}\" validate-with=\"pacemaker-{schema}\" epoch=\"1\" num_updates=\"0\" admin_epoch=\"0\">"

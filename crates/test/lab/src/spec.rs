@@ -299,7 +299,14 @@ impl Spec {
             fs::create_dir_all(path.parent().unwrap_or(&path)).map_err(failed)?;
             fs::write(path, text.replace("{net}", &crate::NET.to_string())).map_err(failed)?;
         }
-        fs::write(dir.cib(), self.cib.to_string()).map_err(failed)
+        let cib = Cib { is_new_cluster: self.runs_only_systole(), ..self.cib.clone() };
+        fs::write(dir.cib(), cib.to_string()).map_err(failed)
+    }
+
+    /// Whether every node runs only the current Systole, also after an upgrade.
+    fn runs_only_systole(&self) -> bool {
+        let is_ours = |mix: &Mix| (1..=self.nodes).all(|n| mix.ours(n).len() == DAEMONS.len());
+        is_ours(&self.mix) && self.upgrade.iter().all(is_ours) && self.initial_trees.is_empty()
     }
 
     /// Reads what [`Spec::save`] wrote, except for the CIB and the override files.
