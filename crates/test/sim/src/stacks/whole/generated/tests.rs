@@ -410,7 +410,7 @@ const RARE_SITUATIONS: &[(u64, &str)] = &[
     (307_319, "[SCHED-108] a node in maintenance shuts down with a failed resource"),
     (328_573, "[REM-29] a guest is lost during its probes"),
     (344_950, "[SCHED-22] the second instance on a node is the promoted one"),
-    (348_384, "[SCHED-41] an owed notification waits for a probe behind a moving connection"),
+    (348_384, "an owed notification waits for a probe behind a moving connection"),
     (287_561, "[CLAIM-18] a resource is deleted between a refresh and its probe"),
     (209_875, "[SCHED-56] a node is fenced while a cloned group starts"),
     (355_332, "[SCHED-39] the ban of a dependent moves its prerequisite"),
