@@ -154,7 +154,7 @@ pub struct Cib {
     pub clones: Vec<CloneResource>,
     /// The oldest suite among the nodes, unless some have Pacemaker 2.
     pub suite: Option<Suite>,
-    /// Whether the CIB has the versions of a new Systole cluster instead of Pacemaker 2.1.5's.
+    /// Whether the CIB has the feature set of a new Systole cluster instead of Pacemaker 2.1.5's.
     pub is_new_cluster: bool,
 }
 
@@ -162,7 +162,7 @@ impl fmt::Display for Cib {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (feature_set, schema) = match self.suite {
             Some(suite) => (suite.feature_set(), "4.0"),
-            None if self.is_new_cluster => ("3.19.6", "3.10"),
+            None if self.is_new_cluster => ("3.19.6", "3.9"),
             None => ("3.16.1", "3.9"),
         };
         writeln!(

@@ -26,6 +26,15 @@ pub(crate) fn of_new_cib(newest_schema: Version, limit: FeatureSet) -> FeatureSe
     }
 }
 
+/// [FL-4] The schema of a new, empty CIB. Schema 3.10 accepts the same documents as 3.9, but the tools
+/// of Pacemaker 2.1.5 on a remote node or in a container cannot read a CIB that names it.
+pub(crate) fn schema_of_new_cib(installed: Version, feature_set: FeatureSet) -> Version {
+    match installed.min(cib::newest_schema(feature_set)) {
+        Version::V3_10 => Version::new(3, 9),
+        newest => newest,
+    }
+}
+
 /// [FL-7] Why a stored CIB with this feature set is refused, and what the administrator can do.
 pub(crate) fn too_old_text(feature_set: FeatureSet) -> String {
     format!(
@@ -71,4 +80,11 @@ mod tests {
         assert_eq!(of_new_cib(Version::new(3, 10), highest), level("3.19.6"));
         assert_eq!(of_new_cib(Version::V4_0, highest), level("3.20.0"));
     }
+}
+
+#[cfg(test)]
+#[test]
+fn a_new_cib_has_a_schema_that_older_remote_nodes_know() {
+    assert_eq!(schema_of_new_cib(Version::V3_10, FeatureSet::DEFAULT), Version::new(3, 9));
+    assert_eq!(schema_of_new_cib(Version::V4_0, FeatureSet::PACEMAKER_3), Version::V4_0);
 }

@@ -81,8 +81,8 @@ impl Persistence {
     /// Creates the store, which requests its files immediately; see [`Persistence::poll_event`].
     pub(crate) fn new(config: &Config) -> Self {
         let feature_set = level::of_new_cib(config.newest_schema, config.feature_limit);
-        let newest = cib::newest_schema(feature_set);
-        let empty_cib = Cib::empty(feature_set, config.newest_schema.min(newest), 0);
+        let schema = level::schema_of_new_cib(config.newest_schema, feature_set);
+        let empty_cib = Cib::empty(feature_set, schema, 0);
         let StorageConfig { directory, writes, keep_status, random } = config.files.clone();
         let store = Store::new(cib_store::Config {
             directory,

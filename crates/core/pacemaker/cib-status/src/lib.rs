@@ -20,7 +20,8 @@ pub use entry::{
 };
 pub use history::{EXPECTED_ARRIVAL, History, MIGRATING_TO, OwedNotification};
 pub use node::{
-    NodeState, UNFENCED, UNFENCING_FAILED, cluster_nodes, histories, nodes, remote_address,
+    NodeState, SPARE_IDS, UNFENCED, UNFENCING_FAILED, cluster_nodes, histories, is_spare_id, nodes,
+    remote_address,
 };
 pub use record::{Record, Times};
 pub use recovery::{FAILING_CALL, KNOWN_FAILURE, RECOVERED, Recovery, failure_mark};

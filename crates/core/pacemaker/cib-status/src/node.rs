@@ -5,6 +5,14 @@ use pcmk_types::boolean::is_true;
 
 use crate::History;
 
+/// [REM-34] The IDs of nodes that have left Corosync's node list, but must stay in the CIB. They fit a
+/// signed 32-bit number, as which some clients read them.
+pub const SPARE_IDS: std::ops::Range<u32> = 2_000_000_000..2_000_100_000;
+
+pub fn is_spare_id(id: &str) -> bool {
+    id.parse().is_ok_and(|id| SPARE_IDS.contains(&id))
+}
+
 /// The transient attribute with the time at which a node was unfenced.
 pub const UNFENCED: &str = "#node-unfenced";
 /// [CTRL-84] The transient attribute of a node that the DC has failed to unfence.

@@ -138,6 +138,10 @@ impl Executors {
         self.remote.get_mut(key)
     }
 
+    pub(crate) fn is_remote_empty(&self, key: &str) -> bool {
+        self.remote.get(key).is_some_and(LocalResources::is_empty)
+    }
+
     /// Attaches the resources of a remote node that this controller has connected to. `claims` are
     /// those that its executor reported, if it keeps any, and are released if the node was fenced.
     pub(crate) fn attach_remote(&mut self, rt: &Runtime, name: &str, claims: Option<Ledger>) {

@@ -30,6 +30,8 @@ pub(crate) struct Nodes {
     roster: Roster,
     /// When each remote node last became a member, by name in lower case.
     connected_at: BTreeMap<String, Mono>,
+    /// The spare IDs in the CIB, by name in lower case.
+    spare_ids: BTreeMap<String, String>,
     /// The sequence number of the current ring, or 0 before the first.
     membership_id: u64,
     is_quorate: bool,
@@ -52,6 +54,7 @@ impl Nodes {
             local: None,
             roster: Roster::default(),
             connected_at: BTreeMap::new(),
+            spare_ids: BTreeMap::new(),
             membership_id: 0,
             is_quorate: false,
             has_been_quorate: false,
@@ -209,10 +212,26 @@ impl Nodes {
 
     /// Like [`Nodes::id_of`], but also finds a node that only the CIB still lists.
     pub(crate) fn configured_id_of(&mut self, name: &str) -> Option<u32> {
+        if let Some(id) = self.spare_id_of(name) {
+            return id.parse().ok();
+        }
         match self.with_cache(|peers| peers.find_known(0, Some(name), false))? {
             KnownNode::Peer(_) => self.id_of(name),
             KnownNode::Configured(node) => node.uuid.parse().ok(),
         }
+    }
+
+    /// [REM-34] The spare ID under which the CIB has the history of a node that is not active.
+    pub(crate) fn spare_id_of(&self, name: &str) -> Option<String> {
+        let found = self.spare_ids.get(&name.to_ascii_lowercase());
+        found.filter(|_| !self.is_active_named(name)).cloned()
+    }
+
+    /// Reads the spare IDs from the CIB's `<nodes>`.
+    pub(crate) fn read_spare_ids(&mut self, list: NodeRef<'_>) {
+        let entries = list.elements().filter_map(|it| Some((it.attr("uname")?, it.xml_id()?)));
+        let spare = entries.filter(|(_, id)| cib_status::is_spare_id(id));
+        self.spare_ids = spare.map(|(name, id)| (name.to_ascii_lowercase(), id.into())).collect();
     }
 
     /// A node's name as the CIB spells it. Clients may use any case, but XPath compares exactly.

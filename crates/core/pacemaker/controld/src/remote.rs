@@ -92,12 +92,17 @@ impl RemoteNodes {
         self.by_key.values().filter_map(RemoteNode::deadline).min()
     }
 
-    /// The connected remote nodes other than guests, each with whether it has a watchdog.
-    pub(crate) fn watchdogs(&self) -> impl Iterator<Item = (&str, bool)> {
-        let all = self.by_key.values();
+    /// [FENCE-32] The connected remote nodes other than guests, each with whether it has a watchdog.
+    /// systemd stops sbd as soon as a node begins to shut down, while its services are still running.
+    pub(crate) fn watchdogs(&self, executors: &Executors) -> impl Iterator<Item = (&str, bool)> {
+        let all = self.by_key.iter();
         let connected =
-            all.filter(|node| node.connection.is_active() && !node.connection.is_guest());
-        connected.map(|it| (it.name.as_str(), !it.lacks_watchdog && !it.sessions.is_sbd_denied))
+            all.filter(|(_, it)| it.connection.is_active() && !it.connection.is_guest());
+        connected.map(|(key, node)| {
+            let is_unguarded = node.is_shutting_down && !executors.is_remote_empty(key);
+            let lacks_watchdog = node.lacks_watchdog || node.sessions.is_sbd_denied;
+            (node.name.as_str(), !lacks_watchdog && !is_unguarded)
+        })
     }
 
     /// Handles `crm_node --remove`.

@@ -69,8 +69,8 @@ impl Shutdown {
                 let text = format!("Waiting for {count} pending actions before shutting down");
                 return rt.log(Level::Info, text);
             }
-            if self.is_approved && status.has_services {
-                watchdog.on_services_left();
+            if self.is_approved {
+                watchdog.on_shutdown(status.has_services);
             }
             if !status.active.is_empty() && step == Stopping::Resources {
                 // Log filters written for upstream match this wording.

@@ -33,8 +33,8 @@ pub(crate) struct WatchdogCheck {
     /// The nodes with watchdog fencing, as the fencer last listed them.
     nodes: Option<String>,
     has_failed: bool,
-    /// The controller is shutting down cleanly, although services are still running.
-    leaves_services: bool,
+    /// Whether services are still running, once the controller has completed its shutdown.
+    leaves_services: Option<bool>,
     /// The remote nodes that the DC's last input showed on hosts that send no reports, and
     /// whether each is still connected.
     foreign: Vec<(String, bool)>,
@@ -51,7 +51,7 @@ impl WatchdogCheck {
             attempts: 0,
             nodes: None,
             has_failed: false,
-            leaves_services: false,
+            leaves_services: None,
             foreign: Vec::new(),
             reported: None,
         }
@@ -119,8 +119,9 @@ impl WatchdogCheck {
         remotes: impl Iterator<Item = (&'a str, bool)>,
     ) {
         let Some(list) = self.nodes.as_deref().filter(|_| fencer.is_ready()) else { return };
-        let mut report = WatchdogReport::default();
-        let is_armed = !self.has_failed && !self.leaves_services;
+        let leaves_no_services = self.leaves_services == Some(false);
+        let mut report = WatchdogReport { leaves_no_services, ..WatchdogReport::default() };
+        let is_armed = !self.has_failed && self.leaves_services != Some(true);
         let all = std::iter::once((local_name, is_armed)).chain(remotes);
         for (name, has_watchdog) in all.filter(|(name, _)| is_listed(list, name)) {
             let names = if has_watchdog { &mut report.armed } else { &mut report.unarmed };
@@ -135,10 +136,10 @@ impl WatchdogCheck {
         }
     }
 
-    /// [FENCE-32] Withdraws this node's watchdog from the reports. After a clean shutdown, sbd exits
-    /// without a reset, even if unmanaged services are running.
-    pub(crate) fn on_services_left(&mut self) {
-        self.leaves_services = true;
+    /// [FENCE-32] Records how an approved shutdown has ended. sbd then exits without a reset, even if
+    /// services are running.
+    pub(crate) fn on_shutdown(&mut self, leaves_services: bool) {
+        self.leaves_services = Some(leaves_services);
     }
 
     /// Whether a check has found that this node must leave the cluster.

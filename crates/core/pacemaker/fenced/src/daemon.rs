@@ -23,7 +23,7 @@ use crate::permit::unfenced_recovery;
 use crate::read_config::{ReadConfigError, ReadConfigJob};
 use clients::{ClientRequest, Sessions};
 use config_loader::ConfigLoader;
-use watchdog_file::{WatchdogFile, has_unmanaged_services};
+use watchdog_file::{WatchdogFile, may_leave_services};
 
 /// The limit on the outputs of one input, which may complete all pending work and notify every
 /// client.
@@ -354,13 +354,11 @@ impl Fencer {
         self.log(Level::Info, format!("Terminating with {} clients", self.sessions.count()));
         self.is_shutting_down = true;
         let cib = self.cib.as_ref().and_then(CibCopy::document);
-        let is_unmanaged = cib.is_some_and(|cib| has_unmanaged_services(cib.root()));
-        let watchdogs = self.engine.as_ref().and_then(|engine| match is_unmanaged {
-            true => engine.watchdogs_of_absent_nodes(),
-            false => engine.known_watchdogs().cloned(),
-        });
-        if let Some(watchdogs) = watchdogs {
-            self.watchdog_file.sync_at_once(&watchdogs, &mut self.out);
+        let may_leave = cib.is_some_and(|cib| may_leave_services(cib.root()));
+        if let Some(stored) = self.engine.as_mut().and_then(|it| it.leave_watchdogs(may_leave)) {
+            self.watchdog_file.sync_at_once(&stored, &mut self.out);
+            // The withdrawal must be sent before the fencer leaves the group.
+            self.drain(now);
         }
         match &mut self.cluster {
             Some(cluster) => cluster.leave(now),

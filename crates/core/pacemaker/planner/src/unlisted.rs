@@ -1,7 +1,7 @@
 //! [PLAN-18] Cluster nodes whose `<node>` entry was deleted. The scheduler ignores the state of such
 //! a node, and so would start its resources elsewhere.
 
-use cib_status::{NodeState, add, cluster_nodes};
+use cib_status::{NodeState, add, cluster_nodes, is_spare_id};
 use ha_xml::{Document, NodeRef};
 
 use crate::status::may_be_active;
@@ -23,10 +23,33 @@ pub fn unlisted_nodes(cib: NodeRef<'_>) -> impl Iterator<Item = NodeState<'_>> {
 
 /// Adds an entry for each of the [`unlisted_nodes`].
 pub(crate) fn restore_entries(input: &mut Document) {
+    drop_second_ids(input);
     let Some(list) = node_list(input.root()).map(NodeRef::id) else { return };
     let missing = unlisted_nodes(input.root()).map(|it| [it.id(), it.name()].map(str::to_owned));
     for [id, name] in Vec::from_iter(missing) {
         add(input, list, "node", &[("id", &id), ("uname", &name)]);
+    }
+}
+
+/// [REM-34] Keeps one ID of a node that has a spare ID and is in Corosync's node list again: the listed
+/// one if it has a controller, and otherwise the spare one, which has its history.
+fn drop_second_ids(input: &mut Document) {
+    let Some(list) = node_list(input.root()) else { return };
+    let ids = || list.elements().filter_map(|it| Some((it.xml_id()?, it.attr("uname")?)));
+    let mut dropped = Vec::new();
+    for (spare, name) in ids().filter(|(id, _)| is_spare_id(id)) {
+        let listed = ids().filter(|(id, other)| *id != spare && other.eq_ignore_ascii_case(name));
+        dropped.extend(listed.map(|(id, _)| {
+            let is_back =
+                cluster_nodes(input.root()).any(|it| it.id() == id && it.has_controller());
+            if is_back { spare } else { id }
+        }));
+    }
+    let all = list.elements().chain(cluster_nodes(input.root()).map(|it| it.0));
+    let found = all.filter(|it| it.xml_id().is_some_and(|id| dropped.contains(&id)));
+    for element in Vec::from_iter(found.map(NodeRef::id)) {
+        // Only the root element cannot be removed.
+        let _ = input.remove(element);
     }
 }
 
@@ -39,6 +62,21 @@ mod tests {
     use sched_model::{Cluster, UnpackOptions};
 
     use super::*;
+
+    #[test]
+    fn a_spare_id_counts_until_its_node_has_a_controller() {
+        for (controller, kept) in [("offline", "2000000000"), ("online", "3")] {
+            let text = format!(
+                "<cib><configuration><nodes><node id='2000000000' uname='n3'/><node id='3' uname='n3'/>\
+                 </nodes></configuration><status><node_state id='2000000000' uname='n3'/>\
+                 <node_state id='3' uname='n3' in_ccm='true' crmd='{controller}'/></status></cib>"
+            );
+            let mut input = Document::parse(text.as_bytes()).unwrap();
+            restore_entries(&mut input);
+            let ids = input.root().descendants().filter_map(NodeRef::xml_id);
+            assert_eq!(Vec::from_iter(ids), [kept, kept]);
+        }
+    }
 
     #[test]
     fn a_lost_node_without_an_entry_stays_unclean_while_it_may_run_a_resource() {

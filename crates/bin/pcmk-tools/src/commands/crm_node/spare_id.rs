@@ -1,16 +1,12 @@
 //! Moves a cluster node's entries in the CIB to an ID that no real node has.
 
-use std::ops::Range;
-
+use cib_status::{SPARE_IDS, is_spare_id};
 use ha_xml::patchset::{self, AttrOrder};
 use ha_xml::{Document, NodeRef};
 use pcmk_proto::cib::{Call, CallOptions, Operation};
 use pcmk_types::codes::ReturnCode;
 
 use crate::cib_source::CibSource;
-
-/// These IDs fit a signed 32-bit number, as which some clients read them.
-const SPARE_IDS: Range<u32> = 2_000_000_000..2_000_100_000;
 
 /// A change of one node's ID in both the configuration and the status.
 pub(super) struct Change {
@@ -24,7 +20,7 @@ impl Change {
     pub(super) fn find(cib: &Document, name: &str) -> Option<Self> {
         let mut states = cib_status::cluster_nodes(cib.root());
         let old_id = states.find(|it| it.name().eq_ignore_ascii_case(name))?.id();
-        if SPARE_IDS.contains(&old_id.parse().ok()?) {
+        if is_spare_id(old_id) {
             return None;
         }
         let with_id = |id: &str| {
@@ -37,6 +33,18 @@ impl Change {
         let mut changed = cib.snapshot();
         for entry in with_id(old_id) {
             changed.set_attr(entry, "id", &new_id).ok()?;
+        }
+        // The tools would give the attributes of a new node the same IDs.
+        let prefix = format!("nodes-{old_id}");
+        for element in cib.root().child("configuration")?.descendants() {
+            for attribute in ["id", "id-ref"] {
+                let rest = element.attr(attribute).and_then(|id| id.strip_prefix(&prefix));
+                if let Some(rest) = rest.filter(|rest| rest.is_empty() || rest.starts_with('-')) {
+                    changed
+                        .set_attr(element.id(), attribute, &format!("nodes-{new_id}{rest}"))
+                        .ok()?;
+                }
+            }
         }
         let mut patch = patchset::diff(cib, &changed, AttrOrder::Ignored)?;
         // Without a version, the patch applies even if another node's status has changed meanwhile.
@@ -78,7 +86,7 @@ mod tests {
         ] {
             assert!(query_xpath(&mut cib, kept).is_ok(), "{kept}");
         }
-        assert!(query_xpath(&mut cib, "//node[@id='3'] | //node_state[@id='3']").is_err());
+        assert!(query_xpath(&mut cib, "//*[@id='3'][@uname] | //*[@id='nodes-3']").is_err());
         assert!(Change::find(&cib.into_document().unwrap(), "n3").is_none());
     }
 }

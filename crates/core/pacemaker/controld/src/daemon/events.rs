@@ -18,7 +18,9 @@ use crate::links::fencer::FencerEvent;
 use crate::links::ipc::LinkInput;
 use crate::membership::state_name;
 use crate::nodes::LocalNode;
-use crate::nodes::status::{Fields, delete_conflicts, delete_found_shutdown, write_nodes};
+use crate::nodes::status::{
+    Fields, delete_conflicts, delete_found_shutdown, query_nodes, write_nodes,
+};
 use crate::options::Options;
 use crate::runtime::Exit;
 use crate::shutdown;
@@ -221,6 +223,7 @@ impl Controller {
             }
             Purpose::NameConflicts => {
                 if let Some(list) = reply.output() {
+                    nodes.read_spare_ids(list);
                     delete_conflicts(rt, cib, nodes, list);
                     self.roll_call.on_cib_nodes(list);
                 }
@@ -256,6 +259,9 @@ impl Controller {
         }
         if diff.changes_options {
             Options::query(&mut self.rt, &mut self.cib);
+        }
+        if diff.changes_spare_ids {
+            query_nodes(&mut self.rt, &mut self.cib);
         }
         let is_own_sync = *self.fsm.state() == State::Finalizing(Finalizing::Syncing);
         if diff.replaces_nodes && self.fsm.is_dc() && !is_own_sync {

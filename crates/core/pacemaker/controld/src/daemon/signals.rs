@@ -416,6 +416,6 @@ impl Controller {
 
     pub(super) fn report_watchdogs(&mut self) {
         let Self { rt, fencer, nodes, remotes, .. } = self;
-        self.watchdog.report(rt, fencer, nodes.local_name(), remotes.watchdogs());
+        self.watchdog.report(rt, fencer, nodes.local_name(), remotes.watchdogs(&self.executors));
     }
 }

@@ -32,6 +32,8 @@ const TRUSTED_CLIENTS: &[&str] = &[
 #[derive(Debug, Default)]
 pub(crate) struct CibDiff<'a> {
     pub(crate) changes_options: bool,
+    /// A node entry with a spare ID has changed.
+    pub(crate) changes_spare_ids: bool,
     /// The node list or the status may have been replaced with outdated data.
     pub(crate) replaces_nodes: bool,
     /// The history entries of the patch come from a client's copy, so they are no new results.
@@ -81,6 +83,7 @@ impl<'a> CibDiff<'a> {
                 .zip(epoch("target"))
                 .filter(|(source, target)| source != target || touches(&["cib", "configuration"])),
             changes_options: changes.iter().any(Change::changes_options),
+            changes_spare_ids: changes.iter().any(Change::concerns_spare_id),
             replaces_nodes: touches_nodes && is_untrusted,
             restores_history: touches_nodes
                 && is_untrusted
@@ -200,6 +203,11 @@ impl<'a> Change<'a> {
 
     fn sets(&self, name: &str) -> bool {
         self.attributes.is_some_and(|all| all.elements().any(|it| it.attr("name") == Some(name)))
+    }
+
+    fn concerns_spare_id(&self) -> bool {
+        let written = self.element.filter(|it| it.is("node")).and_then(NodeRef::xml_id);
+        written.or(self.steps.id_of("node")).is_some_and(cib_status::is_spare_id)
     }
 
     fn changes_options(&self) -> bool {

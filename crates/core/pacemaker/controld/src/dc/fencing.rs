@@ -321,7 +321,9 @@ impl Fencing<'_> {
         if is_unfencing {
             self.record_unfenced(target, &action);
         } else if let Some(node) = &action.header.node {
-            self.record_fenced(target, &node.uuid);
+            // [REM-34] The ID in the graph may belong to a new node by now.
+            let id = self.nodes.spare_id_of(target).unwrap_or_else(|| node.uuid.to_string());
+            self.record_fenced(target, &id);
             // [CTRL-37] Promotions may have been held back because of this node.
             if self.transition.has_holds() {
                 let abort = Abort::restart("Node fenced while promotions were deferred");

@@ -37,13 +37,21 @@ impl LocalResources {
         let non_recurring = all.filter(|active| active.op.interval_ms == 0);
         let pending = non_recurring.map(|active| active.op.op_key()).collect();
         let active = self.history.iter().filter(|(_, record)| record.is_active());
-        let has_services = active.clone().any(|(_, record)| {
-            !record.agent.is_connection() && !record.agent.class.eq_ignore_ascii_case("stonith")
-        });
         let active: Vec<String> = active.map(|(rsc, _)| rsc.clone()).collect();
         // A service that is still migrating can arrive after Pacemaker has exited.
         let mut claims = self.claims.iter().chain(self.claims.arrivals());
         let has_claims = !active.is_empty() || claims.next().is_some();
-        ShutdownStatus { pending, active, has_claims, has_services }
+        ShutdownStatus { pending, active, has_claims, has_services: self.has_services() }
+    }
+
+    /// [FENCE-32] Whether a remote node runs no service, and none is starting or arriving there.
+    pub(crate) fn is_empty(&self) -> bool {
+        !self.has_services() && self.claims.iter().next().is_none()
+    }
+
+    fn has_services(&self) -> bool {
+        let mut active = self.history.values().filter(|it| it.is_active()).map(|it| &it.agent);
+        active.any(|it| !it.is_connection() && !it.class.eq_ignore_ascii_case("stonith"))
+            || self.claims.arrivals().next().is_some()
     }
 }

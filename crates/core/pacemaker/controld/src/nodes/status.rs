@@ -1,6 +1,7 @@
 //! Writes what the controller knows about nodes to the CIB.
 
 use cib::{CallOptions, Operation};
+use cib_status::is_spare_id;
 use ha_xml::{Document, NodeRef};
 use messaging::cluster::{MembershipState, Processes};
 use sansio::edge::Level;
@@ -161,11 +162,15 @@ pub(crate) fn write_nodes(
             let _ = status.insert_copy(status_root, None, state.root());
         }
     }
-    cib.send(rt, CibRequest::query("nodes"), Purpose::NameConflicts);
+    query_nodes(rt, cib);
     cib.send(rt, CibRequest::modify("nodes", &list), Purpose::Essential("Node list update"));
     if fsm.is_dc() {
         cib.send(rt, CibRequest::modify("status", &status), Purpose::Essential("Node update"));
     }
+}
+
+pub(crate) fn query_nodes(rt: &mut Runtime, cib: &mut CibLink) {
+    cib.send(rt, CibRequest::query("nodes"), Purpose::NameConflicts);
 }
 
 /// Records this node as the DC, and whether its partition has quorum.
@@ -187,8 +192,13 @@ pub(crate) fn delete_conflicts(
         let (Some(id), Some(name)) = (entry.xml_id(), entry.attr("uname")) else { continue };
         let owner = nodes.peer_named(name).and_then(|peer| peer.node);
         let Some(owner) = owner.filter(|owner| owner.0.to_string() != id) else { continue };
-        let text =
-            format!("Deleting unknown node {id}/{name} which has conflicting uname with {owner}");
+        // [REM-34] The history under a spare ID counts until the node can report its own.
+        let owner_id = owner.0.to_string();
+        let is_kept = is_spare_id(id) && !nodes.is_active(owner.0);
+        let (id, kept) = if is_kept { (owner_id.as_str(), id) } else { (id, owner_id.as_str()) };
+        let text = format!(
+            "Deleting unknown node {id}/{name} which has conflicting uname with node {kept}"
+        );
         rt.log(Level::Notice, text);
         for (section, element_name) in [("nodes", "node"), ("status", "node_state")] {
             let stale = element(element_name, &[("id", id), ("uname", name)]);

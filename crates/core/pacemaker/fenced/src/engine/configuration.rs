@@ -86,6 +86,7 @@ impl Engine {
             self.apply_cib_devices(now, config.devices);
             self.presume_watchdogs();
             self.config.awaits_topology = false;
+            self.distrust_absent_nodes_if_disabled();
         }
         if !self.config.awaits_topology {
             for (requester, message) in std::mem::take(&mut self.config.deferred) {

@@ -252,6 +252,7 @@ impl Engine {
             self.watchdog.record_loss(now, &name);
             self.on_peer_lost(now, &name);
         }
+        self.distrust_absent_nodes_if_disabled();
         self.on_peers_changed(now);
     }
 

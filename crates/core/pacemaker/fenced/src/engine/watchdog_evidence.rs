@@ -3,7 +3,7 @@
 //!
 //! Each controller reports this to its fencer. The fencers share the reports in `poke` messages.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use pcmk_proto::fencer::{ActionResult, Message, SERVICE, WatchdogReport};
 use sansio::{Now, mutant};
@@ -17,14 +17,19 @@ const MAX_NODES: usize = 4096;
 const KNOWN_ATTR: &str = "st_known_watchdogs";
 /// The attribute of a poke that lists all nodes that the sender knows to have none.
 const KNOWN_UNARMED_ATTR: &str = "st_known_without_watchdog";
+/// The attribute of a poke that lists those of the known nodes whose entries may be outdated.
+const OUTDATED_ATTR: &str = "st_outdated_watchdogs";
 /// The attribute of a poke that names a remote node whose host must disconnect from it.
 const DISCONNECT_ATTR: &str = "st_disconnect";
 
-/// What controllers have reported about watchdogs and remote connections. The keys of both maps are
-/// lowercase node names.
+/// What controllers have reported about watchdogs and remote connections. All node names are
+/// in lower case.
 #[derive(Clone, Debug, Default)]
 pub(super) struct WatchdogEvidence {
     has_watchdog: BTreeMap<String, bool>,
+    /// The nodes whose entries may be outdated, because no fencer has been running since it had their
+    /// reports.
+    outdated: BTreeSet<String>,
     /// The latest report of each active peer.
     reports: BTreeMap<String, WatchdogReport>,
     /// The latest report of the local controller.
@@ -49,15 +54,29 @@ impl WatchdogEvidence {
             && !mutant::active("FENCE-32/weaken")
     }
 
-    /// Adds what a peer or the file says about a node. Any of them may have missed the withdrawal of
-    /// its watchdog, so a "no" replaces a "yes", unless a controller reports on the node now.
-    fn merge(&mut self, node: String, has_watchdog: bool, is_peer: bool) {
+    /// Adds what a peer or the file says about a node, unless that node is present. A current entry
+    /// replaces one that may be outdated. Otherwise either side may have missed a withdrawal, so a "no"
+    /// replaces a "yes".
+    fn merge(&mut self, node: String, has_watchdog: bool, is_current: bool, is_peer: bool) {
+        let is_better = self.has_watchdog.get(&node).is_none_or(|known| {
+            (is_current, !has_watchdog) > (!self.outdated.contains(&node), !known)
+                && !is_peer
+                && !self.is_connected_remote(&node)
+        });
+        if is_better {
+            self.set(node, has_watchdog, is_current);
+        }
+    }
+
+    fn set(&mut self, node: String, has_watchdog: bool, is_current: bool) {
         if self.has_watchdog.len() >= MAX_NODES && !self.has_watchdog.contains_key(&node) {
             return;
         }
-        let is_present = is_peer || self.is_connected_remote(&node);
-        let known = self.has_watchdog.entry(node).or_insert(has_watchdog);
-        *known &= has_watchdog || is_present;
+        match is_current {
+            true => self.outdated.remove(&node),
+            false => self.outdated.insert(node.clone()),
+        };
+        self.has_watchdog.insert(node, has_watchdog);
     }
 
     /// Replaces a peer's report, or removes it if the peer has left.
@@ -73,38 +92,54 @@ impl WatchdogEvidence {
         let previous = self.reports.remove(&peer.to_ascii_lowercase()).unwrap_or_default();
         previous.nodes().for_each(|(node, _)| watchdog.record_loss(now, node));
         for (node, is_armed) in report.iter().flat_map(WatchdogReport::nodes) {
-            let node = node.to_ascii_lowercase();
-            if self.has_watchdog.len() < MAX_NODES || self.has_watchdog.contains_key(&node) {
-                self.has_watchdog.insert(node, is_armed);
-            }
+            self.set(node.to_ascii_lowercase(), is_armed, true);
         }
         self.reports.extend(report.map(|report| (peer.to_ascii_lowercase(), report)));
     }
 }
 
 impl Engine {
-    /// Whether each known node has a watchdog, or `None` while watchdog fencing is disabled.
+    /// Whether each known node has a watchdog, or `None` if watchdog fencing has never been used.
     pub fn known_watchdogs(&self) -> Option<&BTreeMap<String, bool>> {
-        self.watchdog.is_enabled().then_some(&self.evidence.has_watchdog)
+        let known = &self.evidence.has_watchdog;
+        (self.watchdog.is_enabled() || !known.is_empty()).then_some(known)
     }
 
-    /// Adds what a peer or an earlier run of this fencer knows.
+    /// Adds what an earlier run of this fencer has stored.
     pub fn restore_watchdogs(&mut self, stored: BTreeMap<String, bool>) {
         for (node, has_watchdog) in stored {
             let is_peer = self.nodes.is_peer(&node);
-            self.evidence.merge(node, has_watchdog, is_peer);
+            self.evidence.merge(node, has_watchdog, false, is_peer);
         }
     }
 
-    /// [FENCE-32] What to store when this fencer stops while services are unmanaged. A node that
-    /// stays can withdraw its watchdog later, and no fencer hears the last one do so.
-    pub fn watchdogs_of_absent_nodes(&self) -> Option<BTreeMap<String, bool>> {
-        let is_absent = |node: &str| {
-            node.eq_ignore_ascii_case(self.node_name())
-                || !(self.nodes.is_peer(node) || self.evidence.is_connected_remote(node))
-        };
-        let known = self.known_watchdogs()?.iter();
-        Some(known.map(|(node, is_armed)| (node.clone(), *is_armed && is_absent(node))).collect())
+    /// [FENCE-32] Prepares for the stop of Pacemaker, after which sbd exits without a reset. Withdraws
+    /// this node's watchdog unless its controller has left no service running, and returns what to
+    /// store.
+    ///
+    /// No fencer hears the withdrawal of the last node. So if `peers_may_leave_services`, the nodes
+    /// that stay are stored as having no watchdog.
+    pub fn leave_watchdogs(
+        &mut self,
+        peers_may_leave_services: bool,
+    ) -> Option<BTreeMap<String, bool>> {
+        let mut stored = self.known_watchdogs()?.clone();
+        let local_name = self.node_name().to_ascii_lowercase();
+        if peers_may_leave_services || !self.watchdog.is_enabled() {
+            let others = stored.iter_mut().filter(|(node, _)| **node != local_name);
+            others.for_each(|(node, has_watchdog)| *has_watchdog &= !self.is_present(node));
+        }
+        let is_empty = self.evidence.local_report.as_ref().is_some_and(|it| it.leaves_no_services);
+        if !is_empty && self.watchdog.covers(&local_name) {
+            stored.insert(local_name.clone(), false);
+            let report = WatchdogReport { unarmed: vec![local_name], ..WatchdogReport::default() };
+            self.on_local_watchdog_report(report);
+        }
+        Some(stored)
+    }
+
+    fn is_present(&self, node: &str) -> bool {
+        self.nodes.is_peer(node) || self.evidence.is_connected_remote(node)
     }
 
     /// [FENCE-32] Assumes that the active peers that watchdog fencing covers have a watchdog,
@@ -114,8 +149,19 @@ impl Engine {
         for peer in self.nodes.peers().iter().filter(|peer| self.watchdog.covers(peer)) {
             let peer = peer.to_ascii_lowercase();
             if !self.evidence.reports.contains_key(&peer) {
-                self.evidence.has_watchdog.insert(peer, true);
+                self.evidence.set(peer, true, true);
             }
+        }
+    }
+
+    /// [FENCE-32] While watchdog fencing is disabled, a node leaves without a report.
+    pub(super) fn distrust_absent_nodes_if_disabled(&mut self) {
+        if self.watchdog.is_enabled() || self.config.awaits_topology() {
+            return;
+        }
+        let absent = self.evidence.has_watchdog.keys().filter(|node| !self.is_present(node));
+        for node in Vec::from_iter(absent.cloned()) {
+            self.evidence.set(node, false, false);
         }
     }
 
@@ -136,6 +182,8 @@ impl Engine {
             let nodes = self.evidence.has_watchdog.iter().filter(|(_, it)| **it == is_armed);
             message.set(attribute, &Vec::from_iter(nodes.map(|(node, _)| node.as_str())).join(" "));
         }
+        let outdated = self.evidence.outdated.iter().map(String::as_str);
+        message.set(OUTDATED_ATTR, &Vec::from_iter(outdated).join(" "));
         self.out.push(EngineOutput::Send { to: None, text: message.to_xml() });
     }
 
@@ -158,10 +206,16 @@ impl Engine {
         let presumed = report.presumed.clone();
         self.evidence.replace_report(now, from, Some(report), &mut self.watchdog);
         let listed = |attribute| poke.attr(attribute).unwrap_or_default().split_whitespace();
-        let armed = listed(KNOWN_ATTR).chain(presumed.iter().map(String::as_str));
-        let all =
-            armed.map(|it| (it, true)).chain(listed(KNOWN_UNARMED_ATTR).map(|it| (it, false)));
-        self.restore_watchdogs(all.map(|(node, it)| (node.to_ascii_lowercase(), it)).collect());
+        let outdated = BTreeSet::from_iter(listed(OUTDATED_ATTR));
+        let known = [(KNOWN_ATTR, true), (KNOWN_UNARMED_ATTR, false)].into_iter();
+        let known = known.flat_map(|(list, it)| listed(list).map(move |node| (node, it)));
+        let known = known.map(|(node, it)| (node, it, !outdated.contains(node)));
+        for (node, has_watchdog, is_current) in
+            known.chain(presumed.iter().map(|node| (node.as_str(), true, false)))
+        {
+            let is_peer = self.nodes.is_peer(node);
+            self.evidence.merge(node.to_ascii_lowercase(), has_watchdog, is_current, is_peer);
+        }
     }
 }
 
@@ -178,10 +232,23 @@ mod tests {
     use super::*;
 
     #[test]
+    fn a_running_fencer_knows_better_than_a_file() {
+        for has_watchdog in [true, false] {
+            for order in [[true, false], [false, true]] {
+                let mut evidence = WatchdogEvidence::default();
+                for is_current in order {
+                    evidence.merge("n3".into(), has_watchdog == is_current, is_current, false);
+                }
+                assert_eq!(evidence.is_known_to_have_watchdog("n3"), has_watchdog, "{order:?}");
+            }
+        }
+    }
+
+    #[test]
     fn a_withdrawal_prevails_unless_the_node_is_present() {
         for answers in [[true, false], [false, true]] {
             let mut evidence = WatchdogEvidence::default();
-            answers.into_iter().for_each(|it| evidence.merge("n3".into(), it, false));
+            answers.into_iter().for_each(|it| evidence.merge("n3".into(), it, false, false));
             assert!(!evidence.is_known_to_have_watchdog("n3"), "{answers:?}");
         }
         let mut evidence = WatchdogEvidence::default();
@@ -189,7 +256,7 @@ mod tests {
         evidence.reports.insert("n2".into(), report);
         for (node, is_peer) in [("n2", true), ("far", false)] {
             evidence.has_watchdog.insert(node.into(), true);
-            evidence.merge(node.into(), false, is_peer);
+            evidence.merge(node.into(), false, true, is_peer);
             assert!(evidence.is_known_to_have_watchdog(node), "{node}");
         }
     }

@@ -5,6 +5,7 @@ use ha_xml::NodeRef;
 const ARMED: &str = "st_with_watchdog";
 const UNARMED: &str = "st_without_watchdog";
 const PRESUMED: &str = "st_presumed_watchdog";
+const EMPTY: &str = "st_leaves_no_services";
 
 /// The watchdog checks of a controller's own node and of the remote nodes that are connected to it.
 /// The DC adds the remote nodes of connection hosts that send no reports.
@@ -17,6 +18,8 @@ pub struct WatchdogReport {
     /// Set only by the DC: the remote nodes that were connected to a host that sends no reports.
     /// They are presumed to have a watchdog, because such a host also requests the check.
     pub presumed: Vec<String>,
+    /// The controller has completed a clean shutdown, and no service runs on its node.
+    pub leaves_no_services: bool,
 }
 
 impl WatchdogReport {
@@ -27,13 +30,15 @@ impl WatchdogReport {
             armed: names(element.attr(ARMED)?),
             unarmed: names(element.attr(UNARMED)?),
             presumed: names(element.attr(PRESUMED).unwrap_or_default()),
+            leaves_no_services: element.attr(EMPTY).is_some(),
         })
     }
 
     /// The attributes that carry the report.
-    pub fn attributes(&self) -> [(&'static str, String); 3] {
-        [(ARMED, &self.armed), (UNARMED, &self.unarmed), (PRESUMED, &self.presumed)]
-            .map(|(attribute, names)| (attribute, names.join(" ")))
+    pub fn attributes(&self) -> Vec<(&'static str, String)> {
+        let lists = [(ARMED, &self.armed), (UNARMED, &self.unarmed), (PRESUMED, &self.presumed)];
+        let lists = lists.into_iter().map(|(attribute, names)| (attribute, names.join(" ")));
+        lists.chain(self.leaves_no_services.then(|| (EMPTY, "true".to_owned()))).collect()
     }
 
     /// Each checked node, with whether it has a watchdog.

@@ -126,3 +126,19 @@ fn sbd_reads_the_cib_at_a_feature_set_above_that_of_its_libraries() {
 fn no_watchdog_is_trusted_after_a_stop_in_maintenance() {
     watchdog::stopped_in_maintenance(Pair { cluster: Stack::Ours, remoted: Stack::Ours });
 }
+
+#[test]
+fn a_remote_node_that_leaves_a_service_withdraws_its_watchdog() {
+    watchdog::stopped_with_an_unmanaged_service(Pair {
+        cluster: Stack::Ours,
+        remoted: Stack::Ours,
+    });
+}
+
+#[test]
+fn a_node_without_an_approved_shutdown_withdraws_its_watchdog() {
+    watchdog::controller_killed_during_a_shutdown(Pair {
+        cluster: Stack::Ours,
+        remoted: Stack::Ours,
+    });
+}

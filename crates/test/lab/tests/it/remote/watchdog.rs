@@ -91,6 +91,33 @@ pub(super) fn stopped_in_maintenance(pair: Pair) {
     lab.wait(1, &format!("! pidof pacemakerd && {}", stored("n2 no")));
 }
 
+/// [FENCE-32] The shutdown of a remote node also ends its sbd, so its watchdog counts afterwards only if
+/// no service was left running.
+pub(super) fn stopped_with_an_unmanaged_service(pair: Pair) {
+    let lab = guarded(pair);
+    for (is_managed, has_watchdog) in [("true", "yes"), ("false", "no")] {
+        lab.wait_until_on(1, "service", "n3");
+        lab.ok(1, &format!("crm_resource -r service --meta -p is-managed -v {is_managed}"));
+        lab.settle(1);
+        lab.order(&["stop", "3"]);
+        lab.wait_for_node(1, "n3", "online=\"false\"");
+        lab.wait(1, &format!("grep -x 'n3 {has_watchdog}' /var/lib/pacemaker/watchdog-nodes"));
+        lab.order(&["start", "3"]);
+        lab.wait_until_online(1, "n3");
+    }
+}
+
+/// [FENCE-32] The node's sbd exits with the stack, although no DC has approved the shutdown.
+pub(super) fn controller_killed_during_a_shutdown(pair: Pair) {
+    let lab = guarded(pair);
+    let stored = |line: &str| format!("grep -x '{line}' /var/lib/pacemaker/watchdog-nodes");
+    lab.wait(1, &stored("n2 yes"));
+    lab.ok(2, "kill -STOP $(pidof pacemaker-controld) && kill $(pidof pacemakerd)");
+    lab.wait(2, &format!("grep 'Stopping pacemaker-controld' {LOG}"));
+    lab.ok(2, "kill -KILL $(pidof pacemaker-controld)");
+    lab.wait(1, &stored("n2 no"));
+}
+
 /// The cluster would assume that the node resets itself, so the node refuses to take part.
 pub(super) fn without_sbd(pair: Pair) {
     let lab = start(pair, &[1, 2]);

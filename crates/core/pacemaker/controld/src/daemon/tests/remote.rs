@@ -502,7 +502,8 @@ fn a_node_that_leaves_a_service_running_withdraws_its_watchdog() {
         kit.event("lrmd", &result);
         kit.input(Input::Stop);
         kit.receive(2, &message("do_shutdown", "crm_sys_to='crmd' crm_sys_from='tengine'", ""));
-        assert_eq!(kit.count("stonith-ng", &["st_with_watchdog=\"n1\""]), 1, "{task}");
+        let is_empty = ["st_with_watchdog=\"n1\"", "st_leaves_no_services"];
+        assert_eq!(kit.count("stonith-ng", &is_empty), 1 - withdrawals, "{task}");
         assert_eq!(kit.count("stonith-ng", &["st_without_watchdog=\"n1\""]), withdrawals, "{task}");
     }
 }

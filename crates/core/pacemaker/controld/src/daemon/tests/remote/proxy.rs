@@ -79,7 +79,10 @@ fn a_node_has_no_watchdog_while_acls_keep_its_sbd_from_reading_the_cib() {
         let reply = format!("<cib-reply cib_op='cib_query' cib_rc='{rc}'/>");
         let frame = Codec::default().event(1, Flags::PROXIED_RESPONSE, reply.as_bytes());
         kit.input(Input::Frame { conn, frame: frame.expect("short") });
-        assert_eq!(Vec::from_iter(kit.core.remotes.watchdogs()), [("far", has_watchdog)]);
+        assert_eq!(
+            Vec::from_iter(kit.core.remotes.watchdogs(&kit.core.executors)),
+            [("far", has_watchdog)]
+        );
     }
 }
 

@@ -9,7 +9,7 @@ use crate::stacks::whole::generated::case::{Software, Trait, Trigger};
 use crate::stacks::whole::generated::check::{self, Checker, Violation, bounds};
 use crate::stacks::whole::generated::config::{MILLI, NodeKind, Role, SECOND};
 use crate::stacks::whole::generated::replica::{Replica, primitive_of, remote_name};
-use crate::stacks::whole::generated::stack::{BASED, EXECUTOR, SBD_TIMEOUT_MS, has_sbd};
+use crate::stacks::whole::generated::stack::{BASED, EXECUTOR, FENCER, SBD_TIMEOUT_MS, has_sbd};
 use crate::stacks::whole::generated::tap::Process;
 use crate::stacks::whole::remotes::is_remote;
 use crate::stacks::whole::{CONTROLLER, REMOTED};
@@ -144,6 +144,11 @@ impl Driver {
                 self.truth.disturb(node);
             }
         }
+        if daemon == FENCER && self.truth.nodes[&node].software < Software::Everything {
+            // sbd exits after Pacemaker has stopped, whatever still runs.
+            let is_suspect = self.truth.nodes[&node].is_suspect;
+            self.truth.node(node).has_shown_watchdog &= !is_suspect && !self.has_services(node);
+        }
         if daemon == CONTROLLER {
             self.on_controller_state(node, "");
             if self.truth.nodes.values().all(|it| it.controller_state.is_empty()) {
@@ -241,8 +246,7 @@ impl Driver {
                     has_joined || is_remote(id) && self.is_connected(id);
             }
             let node = &self.truth.nodes[&id];
-            let mut instances = self.truth.instances.iter();
-            let has_services = instances.any(|(at, it)| at.node == id && it.held > Role::Stopped);
+            let has_services = self.has_services(id);
             let is_unhealthy = if is_remote(id) {
                 has_services
                     && self.world.daemon_state(id, REMOTED).is_none_or(|_| !self.is_connected(id))
@@ -267,6 +271,10 @@ impl Driver {
                 self.reset(id, "is reset by its watchdog");
             }
         }
+    }
+
+    fn has_services(&self, node: Node) -> bool {
+        self.truth.instances.iter().any(|(at, it)| at.node == node && it.held > Role::Stopped)
     }
 
     /// The cluster node that hosts a remote node's connection, according to the DC.

@@ -14,3 +14,29 @@ regression_seeds!(
         (20628, "[SCHED-106] a container exits in maintenance"),
     ]
 );
+
+/// [FENCE-32] sbd exits after a clean stop, so `a` keeps running on n1. The other nodes must not
+/// start it, whether they have heard n1 withdraw its watchdog or have stopped before it.
+#[test]
+fn a_node_that_was_stopped_in_maintenance_is_not_fenced_by_its_watchdog() {
+    let run = |node, software| Action::Run(Target::Node(Node(node)), software);
+    let maintenance = |value| Action::Edit(Edit::Property("maintenance-mode", value));
+    for stopped in [&[1][..], &[1, 2, 3], &[2, 3, 1]] {
+        let mut actions = vec![maintenance(Some("true"))];
+        for software in [Software::Corosync, Software::Nothing] {
+            actions.extend(stopped.iter().map(|node| run(*node, software)));
+        }
+        actions.extend([2, 3].map(|node| run(node, Software::Everything)));
+        actions.extend([maintenance(None), Action::Repair]);
+        let mut case = case(&actions);
+        case.config.fencing = Fencing::Watchdog;
+        set_property(&mut case.config, "stonith-watchdog-timeout", "10s");
+        assert_eq!(verdict(&case, &case.config), None, "{stopped:?}");
+        if cfg!(debug_assertions) {
+            sansio::mutant::set(Some("FENCE-32/remove"));
+            let found = verdict(&case, &case.config);
+            sansio::mutant::set(None);
+            assert_eq!(found, Some(Checker::FencingResult), "{stopped:?}");
+        }
+    }
+}
