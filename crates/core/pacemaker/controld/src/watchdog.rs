@@ -10,6 +10,7 @@ use cib_status::Entry;
 use ha_xml::NodeRef;
 use pcmk_proto::fencer::WatchdogReport;
 use pcmk_types::Task;
+use pcmk_types::boolean::is_true;
 use pcmk_types::interval::{interval_ms, stonith_watchdog_ms};
 use sansio::edge::Level;
 use sansio::mutant;
@@ -35,6 +36,8 @@ pub(crate) struct WatchdogCheck {
     has_failed: bool,
     /// Whether services are still running, once the controller has completed its shutdown.
     leaves_services: Option<bool>,
+    /// An input of this DC has had a node with a transient `maintenance` attribute.
+    has_seen_maintenance: bool,
     /// The remote nodes that the DC's last input showed on hosts that send no reports, and
     /// whether each is still connected.
     foreign: Vec<(String, bool)>,
@@ -52,6 +55,7 @@ impl WatchdogCheck {
             nodes: None,
             has_failed: false,
             leaves_services: None,
+            has_seen_maintenance: false,
             foreign: Vec::new(),
             reported: None,
         }
@@ -86,9 +90,12 @@ impl WatchdogCheck {
     }
 
     /// [FENCE-32] Finds the remote nodes that a host of another version has connected. The DC
-    /// reports them in that host's place.
+    /// reports them in that host's place. Also notes a node's transient maintenance.
     pub(crate) fn presume_from(&mut self, cib: NodeRef<'_>, roster: &Roster) {
         let sends_reports = |id: &str| id.parse().is_ok_and(|node| roster.get(node).reconciles);
+        let mut pairs =
+            cib_status::nodes(cib).flat_map(|it| it.attributes(|it| it == "maintenance"));
+        self.has_seen_maintenance |= pairs.any(|pair| is_true(pair.attr("value")));
         self.foreign.clear();
         for host in cib_status::cluster_nodes(cib).filter(|host| !sends_reports(host.id())) {
             for history in host.histories().filter(|history| history.is_connection()) {
@@ -119,8 +126,11 @@ impl WatchdogCheck {
         remotes: impl Iterator<Item = (&'a str, bool)>,
     ) {
         let Some(list) = self.nodes.as_deref().filter(|_| fencer.is_ready()) else { return };
-        let leaves_no_services = self.leaves_services == Some(false);
-        let mut report = WatchdogReport { leaves_no_services, ..WatchdogReport::default() };
+        let mut report = WatchdogReport {
+            leaves_no_services: self.leaves_services == Some(false),
+            has_seen_maintenance: self.has_seen_maintenance,
+            ..WatchdogReport::default()
+        };
         let is_armed = !self.has_failed && self.leaves_services != Some(true);
         let all = std::iter::once((local_name, is_armed)).chain(remotes);
         for (name, has_watchdog) in all.filter(|(name, _)| is_listed(list, name)) {

@@ -34,6 +34,8 @@ pub(super) struct WatchdogEvidence {
     reports: BTreeMap<String, WatchdogReport>,
     /// The latest report of the local controller.
     local_report: Option<WatchdogReport>,
+    /// A DC has reported a node's transient maintenance. That DC may leave before this fencer does.
+    has_seen_maintenance: bool,
 }
 
 impl WatchdogEvidence {
@@ -125,7 +127,10 @@ impl Engine {
     ) -> Option<BTreeMap<String, bool>> {
         let mut stored = self.known_watchdogs()?.clone();
         let local_name = self.node_name().to_ascii_lowercase();
-        if peers_may_leave_services || !self.watchdog.is_enabled() {
+        if peers_may_leave_services
+            || self.evidence.has_seen_maintenance
+            || !self.watchdog.is_enabled()
+        {
             let others = stored.iter_mut().filter(|(node, _)| **node != local_name);
             others.for_each(|(node, has_watchdog)| *has_watchdog &= !self.is_present(node));
         }
@@ -204,6 +209,7 @@ impl Engine {
         }
         let Some(report) = WatchdogReport::read(poke.node(poke.root())) else { return };
         let presumed = report.presumed.clone();
+        self.evidence.has_seen_maintenance |= report.has_seen_maintenance;
         self.evidence.replace_report(now, from, Some(report), &mut self.watchdog);
         let listed = |attribute| poke.attr(attribute).unwrap_or_default().split_whitespace();
         let outdated = BTreeSet::from_iter(listed(OUTDATED_ATTR));

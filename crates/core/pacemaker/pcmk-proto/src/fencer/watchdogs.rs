@@ -6,6 +6,7 @@ const ARMED: &str = "st_with_watchdog";
 const UNARMED: &str = "st_without_watchdog";
 const PRESUMED: &str = "st_presumed_watchdog";
 const EMPTY: &str = "st_leaves_no_services";
+const MAINTENANCE: &str = "st_transient_maintenance";
 
 /// The watchdog checks of a controller's own node and of the remote nodes that are connected to it.
 /// The DC adds the remote nodes of connection hosts that send no reports.
@@ -20,6 +21,9 @@ pub struct WatchdogReport {
     pub presumed: Vec<String>,
     /// The controller has completed a clean shutdown, and no service runs on its node.
     pub leaves_no_services: bool,
+    /// The controller has seen a node with a transient `maintenance` attribute while it was the DC. A
+    /// fencer's copy of the CIB has no status section.
+    pub has_seen_maintenance: bool,
 }
 
 impl WatchdogReport {
@@ -31,6 +35,7 @@ impl WatchdogReport {
             unarmed: names(element.attr(UNARMED)?),
             presumed: names(element.attr(PRESUMED).unwrap_or_default()),
             leaves_no_services: element.attr(EMPTY).is_some(),
+            has_seen_maintenance: element.attr(MAINTENANCE).is_some(),
         })
     }
 
@@ -38,7 +43,9 @@ impl WatchdogReport {
     pub fn attributes(&self) -> Vec<(&'static str, String)> {
         let lists = [(ARMED, &self.armed), (UNARMED, &self.unarmed), (PRESUMED, &self.presumed)];
         let lists = lists.into_iter().map(|(attribute, names)| (attribute, names.join(" ")));
-        lists.chain(self.leaves_no_services.then(|| (EMPTY, "true".to_owned()))).collect()
+        let flags = [(EMPTY, self.leaves_no_services), (MAINTENANCE, self.has_seen_maintenance)];
+        let flags = flags.into_iter().filter(|(_, is_set)| *is_set);
+        lists.chain(flags.map(|(attribute, _)| (attribute, "true".to_owned()))).collect()
     }
 
     /// Each checked node, with whether it has a watchdog.

@@ -169,20 +169,19 @@ impl Cluster {
     }
 
     /// [MIGRATE-2] Whether a monitor has found the resource stopped since `entry`. Upstream reads a
-    /// monitor only if it has the node's sole such entry, but an unexpected result has two.
+    /// monitor only if it has the node's sole such entry, but an unexpected result has two, and a
+    /// monitor of the stopped role adds another.
     fn found_stopped_after(&self, rsc: &str, node: &str, entry: EntryId, same_node: bool) -> bool {
         let entries = self.histories.for_resource(node, rsc).flat_map(RscHistory::entries);
         let monitors = entries.filter(|it| self.histories[*it].task == Some(Task::Monitor));
         let monitors = Vec::from_iter(monitors);
-        let has_only_probes = self.verdict.is_planned_or_observed()
-            && monitors.iter().all(|it| self.histories[*it].is_probe());
-        (monitors.len() == 1 || has_only_probes)
-            && monitors.into_iter().any(|monitor| {
-                let recorded = &self.histories[monitor];
-                recorded.rc == Some(ocf::NOT_RUNNING)
-                    && recorded.status == Some(ExecStatus::Done)
-                    && self.histories.is_requested_after(monitor, entry, same_node)
-            })
+        monitors.iter().any(|monitor| {
+            let recorded = &self.histories[*monitor];
+            (monitors.len() == 1 || self.verdict.is_planned_or_observed() && recorded.is_probe())
+                && recorded.rc == Some(ocf::NOT_RUNNING)
+                && recorded.status == Some(ExecStatus::Done)
+                && self.histories.is_requested_after(*monitor, entry, same_node)
+        })
     }
 
     /// Whether a node's history shows a state change after the migration.

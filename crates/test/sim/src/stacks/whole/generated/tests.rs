@@ -410,6 +410,7 @@ const RARE_SITUATIONS: &[(u64, &str)] = &[
     (307_319, "[SCHED-108] a node in maintenance shuts down with a failed resource"),
     (328_573, "[REM-29] a guest is lost during its probes"),
     (344_950, "[SCHED-22] the second instance on a node is the promoted one"),
+    (428_526, "[MIGRATE-2] a failed migration's target has a monitor of the stopped role"),
     (348_384, "an owed notification waits for a probe behind a moving connection"),
     (287_561, "[CLAIM-18] a resource is deleted between a refresh and its probe"),
     (209_875, "[SCHED-56] a node is fenced while a cloned group starts"),

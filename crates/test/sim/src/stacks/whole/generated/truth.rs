@@ -75,6 +75,8 @@ pub(super) struct NodeTruth {
     pub has_booted_during_fencing: bool,
     /// The node has been part of a working cluster while it ran sbd.
     pub has_shown_watchdog: bool,
+    /// Pacemaker was stopped on purpose, after which sbd no longer guards the node.
+    pub has_released_sbd: bool,
     /// A fault has hit the node since it was last a member of a settled cluster.
     pub is_suspect: bool,
     /// When the node last lost power, unless a fencing has succeeded since.

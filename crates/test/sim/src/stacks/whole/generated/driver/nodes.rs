@@ -113,6 +113,10 @@ impl Driver {
         self.truth.has_lost_status |= loses_status;
         self.truth.has_lost_ticket |= loses_status && self.truth.has_granted_ticket;
         self.truth.node(node).daemons.insert(daemon);
+        let state = self.truth.node(node);
+        if daemon == FENCER && std::mem::take(&mut state.has_released_sbd) {
+            state.had_quorum_since_boot = state.is_quorate;
+        }
         self.truth.has_upstream_peer |= self.site.has(Trait::UpstreamPeer(node));
         let requested_at = self.devices.unanswered.get(&node).copied();
         if requested_at.is_some() && self.truth.node(node).booted_at > requested_at {
@@ -144,10 +148,12 @@ impl Driver {
                 self.truth.disturb(node);
             }
         }
-        if daemon == FENCER && self.truth.nodes[&node].software < Software::Everything {
-            // sbd exits after Pacemaker has stopped, whatever still runs.
-            let is_suspect = self.truth.nodes[&node].is_suspect;
-            self.truth.node(node).has_shown_watchdog &= !is_suspect && !self.has_services(node);
+        let is_stopped = self.truth.nodes[&node].software < Software::Everything;
+        if daemon == FENCER && is_stopped && self.world.has_power(node) {
+            let is_empty = !self.truth.nodes[&node].is_suspect && !self.has_services(node);
+            let state = self.truth.node(node);
+            state.has_released_sbd = true;
+            state.has_shown_watchdog &= is_empty;
         }
         if daemon == CONTROLLER {
             self.on_controller_state(node, "");
@@ -235,7 +241,10 @@ impl Driver {
     /// in its own CIB, or has resources but no cluster to manage them.
     pub(super) fn poll_watchdogs(&mut self) {
         for id in self.world.all_nodes() {
-            if !has_sbd(self.truth.config(), &self.site, id) {
+            if !has_sbd(self.truth.config(), &self.site, id)
+                || self.truth.nodes[&id].has_released_sbd
+            {
+                self.starving.remove(&id);
                 continue;
             }
             let node = &self.truth.nodes[&id];

@@ -27,7 +27,8 @@ fn a_node_that_was_stopped_in_maintenance_is_not_fenced_by_its_watchdog() {
             actions.extend(stopped.iter().map(|node| run(*node, software)));
         }
         actions.extend([2, 3].map(|node| run(node, Software::Everything)));
-        actions.extend([maintenance(None), Action::Repair]);
+        // The cluster counts as settled while the DC waits for absent nodes.
+        actions.extend([Action::SetAttribute, maintenance(None), Action::Repair]);
         let mut case = case(&actions);
         case.config.fencing = Fencing::Watchdog;
         set_property(&mut case.config, "stonith-watchdog-timeout", "10s");
