@@ -135,7 +135,8 @@ impl Engine {
             others.for_each(|(node, has_watchdog)| *has_watchdog &= !self.is_present(node));
         }
         let is_empty = self.evidence.local_report.as_ref().is_some_and(|it| it.leaves_no_services);
-        if !is_empty && self.watchdog.covers(&local_name) {
+        // The peers may rely on this node's watchdog although its own CIB is outdated or empty.
+        if !is_empty && stored.contains_key(&local_name) {
             stored.insert(local_name.clone(), false);
             let report = WatchdogReport { unarmed: vec![local_name], ..WatchdogReport::default() };
             self.on_local_watchdog_report(report);
