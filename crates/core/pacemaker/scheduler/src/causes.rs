@@ -215,14 +215,18 @@ fn shutdown_caveat(cluster: &Cluster, node: Option<NodeIdx>) -> String {
             && has_left_resources(cluster, **it)
     };
     let at_risk = cluster.node_order.iter().filter(is_at_risk);
-    let names = Vec::from_iter(at_risk.map(|it| &*cluster[*it].name)).join(", ");
-    if names.is_empty() || !cluster.options.fencing_enabled {
+    let (removed, listed): (Vec<_>, Vec<_>) =
+        at_risk.map(|it| &cluster[*it]).partition(|it| cib_status::is_spare_id(&it.id));
+    if removed.is_empty() && listed.is_empty() || !cluster.options.fencing_enabled {
         return String::new();
     }
-    format!(
-        " Start Pacemaker on {names} first: a node that has left resources running is fenced when \
-         the maintenance ends."
-    )
+    let names = Vec::from_iter(listed.iter().map(|it| &*it.name)).join(", ");
+    let start = (!names.is_empty()).then(|| format!(" Start Pacemaker on {names} first"));
+    let confirmations = removed.iter().map(|it| {
+        format!(" Stop the services on {0} and run `stonith_admin --confirm {0}` first", it.name)
+    });
+    let steps = Vec::from_iter(start.into_iter().chain(confirmations)).join(".");
+    format!("{steps}: a node that has left resources running is fenced when the maintenance ends.")
 }
 
 /// Why the cluster does not manage a resource.

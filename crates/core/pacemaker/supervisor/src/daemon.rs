@@ -29,6 +29,9 @@ use crate::subdaemon::{SUBDAEMONS, Subdaemon};
 
 /// How long Corosync has to close its connections after it was asked to exit.
 const COROSYNC_EXIT_TIMEOUT: Duration = Duration::from_secs(2);
+/// [PCMKD-9] sbd queries the state every second, but not until it has connected to the CIB manager. It
+/// never does so again if Pacemaker stops before that.
+const SBD_RELEASE_TIMEOUT: Duration = Duration::from_secs(90);
 
 /// pacemakerd as a sans-I/O core.
 pub struct Supervisor {
@@ -190,6 +193,10 @@ impl Supervisor {
             Timer::Exit if self.phase == Phase::Stopped => self.finish_shutdown(now),
             Timer::Exit => self.shutdown.exit(rt),
             Timer::SbdTrigger => self.on_sbd_trigger_timeout(now),
+            Timer::SbdRelease => {
+                self.rt.log(Level::Warning, "Exiting although SBD has not queried the state again");
+                self.finish_shutdown(now);
+            }
         }
     }
 
@@ -245,6 +252,7 @@ impl Supervisor {
         self.rt.log(Level::Notice, "Shutdown complete");
         if !self.shutdown.is_fatal() && self.sbd.must_see_shutdown() {
             self.rt.log(Level::Notice, "Waiting for SBD to pick up shutdown-complete-state.");
+            self.rt.arm(Timer::SbdRelease, now, SBD_RELEASE_TIMEOUT);
         } else {
             self.finish_shutdown(now);
         }
@@ -255,6 +263,7 @@ impl Supervisor {
     /// delay has passed.
     fn finish_shutdown(&mut self, now: Now) {
         debug_assert_eq!(self.phase, Phase::Stopped);
+        self.rt.disarm(Timer::SbdRelease);
         if self.shutdown.begin_delay(&mut self.rt, now) {
             return;
         }

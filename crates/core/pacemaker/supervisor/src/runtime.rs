@@ -43,6 +43,8 @@ sansio::timers! {
         Exit => "exit",
         /// sbd has not sent its startup trigger.
         SbdTrigger => "sbd",
+        /// sbd has not seen that the shutdown is complete.
+        SbdRelease => "release",
     }
 }
 

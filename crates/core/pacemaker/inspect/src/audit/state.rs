@@ -97,12 +97,20 @@ fn check_nodes(evidence: &Evidence, plan: &Plan, report: &mut Report) {
 
 fn check_listed(conf: &CorosyncFacts, plan: &Plan, report: &mut Report) {
     let members = plan.nodes.iter().filter(|node| node.kind == NodeKind::Cluster);
-    for name in members.filter(|node| conf.excludes(&node.id, &node.name)).map(|node| &node.name) {
+    for node in members.filter(|node| conf.excludes(&node.id, &node.name)) {
+        let name = &node.name;
+        let remedy = match cib_status::is_spare_id(&node.id) {
+            true => format!(
+                "Its removal was refused. Make sure that it runs no services, and run \
+                 `stonith_admin --confirm {name}` and `crm_node --force --remove {name}`."
+            ),
+            false => format!("Add it to corosync.conf, or run `crm_node --force --remove {name}`."),
+        };
         report.warn(
             "unlisted-node",
             name,
             format!("{name} is in the CIB but not in Corosync's node list, so it cannot join."),
-            &format!("Add it to corosync.conf, or run `crm_node --force --remove {name}`."),
+            &remedy,
         );
     }
 }

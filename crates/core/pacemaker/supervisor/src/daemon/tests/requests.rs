@@ -110,6 +110,17 @@ fn an_sbd_that_has_asked_early_is_not_waited_for() {
 }
 
 #[test]
+fn a_shutdown_ends_although_sbd_never_asks_again() {
+    let mut machine = Machine::new(Config { sbd_sync: Some(true), ..config() }, &["sbd"]);
+    connect(&mut machine, 0);
+    request(&mut machine, "ping", "8_sbd");
+    machine.run();
+    machine.input(Input::Stop);
+    machine.advance(100_000);
+    assert_eq!(machine.log.last().map(String::as_str), Some("exit 0"));
+}
+
+#[test]
 fn the_supervisor_does_not_wait_for_an_sbd_that_exited() {
     let mut machine = Machine::new(Config { sbd_sync: Some(true), ..config() }, &["sbd"]);
     machine.run();
