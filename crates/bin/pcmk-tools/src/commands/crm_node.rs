@@ -354,7 +354,14 @@ fn release_id(cib: &mut CibSource, name: &str) -> Result<(), NodeError> {
     let known = known_nodes()?;
     let is_listed = |id: &str| known.iter().any(|node| node.id == id && !node.is_unlisted);
     let result = query_xpath(cib, "/cib").and_then(|live| {
-        let change = spare_id::Change::find(&live, name).filter(|it| !is_listed(&it.old_id));
+        let change = spare_id::Change::find(&live, name);
+        if change.as_ref().is_some_and(|it| is_listed(&it.old_id)) {
+            crate::print::print_error(&format!(
+                "crm_node: Corosync still lists node {name}. If you delete it from corosync.conf, \
+                 run this command again before you add a node, which could get the same ID\n"
+            ));
+            return Ok(None);
+        }
         change.map(|it| it.apply(cib, CallOptions::DRY_RUN).map(|()| it)).transpose()
     });
     let result = match result {

@@ -79,19 +79,13 @@ impl WatchdogFile {
     }
 }
 
-/// Whether a setting lets a node shut down while its services keep running. Rules and precedence are
+/// Whether a setting lets the DC approve the shutdown of a node while its services keep running. Rules and precedence are
 /// ignored, because a rule can begin to apply at any time.
 pub(super) fn may_leave_services(cib: NodeRef<'_>) -> bool {
-    let is_unmanaging = |name: &str, value: Option<&str>| match name {
-        "maintenance-mode" | "maintenance" => is_true(value),
-        "is-managed" => value.and_then(parse_boolean) == Some(false),
-        "on-fail" => value.is_some_and(|it| it.eq_ignore_ascii_case("block")),
-        "loss-policy" => value == Some("freeze"),
-        _ => false,
-    };
-    cib.descendants().filter(|it| it.is_element()).any(|element| match element.name() {
-        "nvpair" => element.attr("name").is_some_and(|it| is_unmanaging(it, element.attr("value"))),
-        "op" | "rsc_ticket" => element.attrs().any(|it| is_unmanaging(it.name, Some(it.value))),
+    let elements = cib.child("configuration").into_iter().flat_map(NodeRef::descendants);
+    elements.filter(|it| it.is("nvpair")).any(|pair| match pair.attr("name") {
+        Some("maintenance-mode" | "maintenance") => is_true(pair.attr("value")),
+        Some("is-managed") => pair.attr("value").and_then(parse_boolean) == Some(false),
         _ => false,
     })
 }
@@ -127,8 +121,7 @@ fn maintenance_and_unmanaged_resources_can_leave_services() {
         ("maintenance", "off", false),
         ("is-managed", "false", true),
         ("is-managed", "default", false),
-        ("on-fail", "block", true),
-        ("on-fail", "stop", false),
+        ("standby", "on", false),
     ] {
         let text = format!(
             "<cib><configuration><nvpair name='{name}' value='{value}'/></configuration></cib>"

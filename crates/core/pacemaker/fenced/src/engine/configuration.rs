@@ -81,12 +81,16 @@ impl Engine {
         if let Some(config) = config {
             self.nodes.set_cib_nodes(config.nodes);
             self.feature_set = config.feature_set;
+            let had_watchdog = self.watchdog.is_enabled();
             self.watchdog.configure(config.watchdog_ms);
             self.apply_cib_levels(&config.levels);
             self.apply_cib_devices(now, config.devices);
             self.presume_watchdogs();
             self.config.awaits_topology = false;
-            self.distrust_absent_nodes_if_disabled();
+            // The empty CIB of a new node says nothing about the cluster's setting.
+            if had_watchdog {
+                self.distrust_absent_nodes_if_disabled();
+            }
         }
         if !self.config.awaits_topology {
             for (requester, message) in std::mem::take(&mut self.config.deferred) {

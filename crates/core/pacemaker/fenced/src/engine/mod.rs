@@ -249,10 +249,10 @@ impl Engine {
         self.operations.values_mut().for_each(|operation| operation.note_joins(&joined));
         for name in lost {
             self.evidence.replace_report(now, &name, None, &mut self.watchdog);
+            self.distrust_absent_nodes_if_disabled();
             self.watchdog.record_loss(now, &name);
             self.on_peer_lost(now, &name);
         }
-        self.distrust_absent_nodes_if_disabled();
         self.on_peers_changed(now);
     }
 
