@@ -6,7 +6,7 @@ use sansio::Now;
 use sansio::edge::{Level, Output};
 
 use crate::runtime::{Exit, Runtime, SIGABRT, SIGKILL, SIGTERM, Timer};
-use crate::subdaemon::{CONTROLLER, ProcessState, Subdaemon};
+use crate::subdaemon::{CONTROLLER, FENCER, ProcessState, Subdaemon};
 
 /// How long a subdaemon has to exit after SIGTERM. The controller has no limit, because it must
 /// stop the resources.
@@ -62,7 +62,7 @@ impl Shutdown {
             match subdaemon.state() {
                 ProcessState::Running { .. } => {
                     self.awaited = Some(index);
-                    let is_killed = awaits_reset && subdaemon.name() == "pacemaker-fenced";
+                    let is_killed = awaits_reset && index == FENCER;
                     if subdaemon.terminate(rt, if is_killed { SIGKILL } else { SIGTERM }) {
                         rt.arm(Timer::StopReminder, now, REMINDER_INTERVAL);
                         if index == CONTROLLER {

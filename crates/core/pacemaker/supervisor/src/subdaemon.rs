@@ -41,6 +41,8 @@ pub const SUBDAEMONS: &[SubdaemonSpec] = &[
 
 /// The controller's index in [`SUBDAEMONS`].
 pub(crate) const CONTROLLER: usize = SUBDAEMONS.len() - 1;
+/// The fencer's index in [`SUBDAEMONS`].
+pub(crate) const FENCER: usize = 1;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ProcessState {

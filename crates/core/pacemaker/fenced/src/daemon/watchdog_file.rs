@@ -79,8 +79,8 @@ impl WatchdogFile {
     }
 }
 
-/// Whether a setting lets the DC approve the shutdown of a node while its services keep running. Rules and precedence are
-/// ignored, because a rule can begin to apply at any time.
+/// Whether a setting lets the DC approve the shutdown of a node while its services keep running.
+/// Rules and precedence are ignored, because a rule can begin to apply at any time.
 pub(super) fn may_leave_services(cib: NodeRef<'_>) -> bool {
     let elements = cib.child("configuration").into_iter().flat_map(NodeRef::descendants);
     elements.filter(|it| it.is("nvpair")).any(|pair| match pair.attr("name") {
