@@ -118,9 +118,7 @@ impl Supervisor {
     }
 
     fn on_client_frame(&mut self, now: Now, conn: Conn, frame: &Frame) {
-        // sbd stops guarding the node once it has seen a complete shutdown.
-        let phase = if self.awaits_reset() { self.phase.min(Phase::Stopping) } else { self.phase };
-        let status = Status { phase, last_progress_s: self.liveness.last_progress_s() };
+        let status = Status { phase: self.phase, last_progress_s: self.liveness.last_progress_s() };
         match self.server.on_frame(&mut self.rt, conn, frame, status) {
             Some(ClientEvent::PingFromSbd) => {
                 self.sbd.on_ping();
@@ -242,16 +240,10 @@ impl Supervisor {
         self.continue_shutdown(now);
     }
 
-    /// [PCMKD-2] Whether sbd is to reset the node, on which a fatal error may have left services.
-    fn awaits_reset(&self) -> bool {
-        self.shutdown.is_fatal() && self.sbd.is_present()
-    }
-
     /// In the phase `Stopping`, stops the next subdaemon or moves on if none is left.
     fn continue_shutdown(&mut self, now: Now) {
-        let awaits_reset = self.awaits_reset();
         if self.phase != Phase::Stopping
-            || !self.shutdown.stop_next(&mut self.rt, now, &mut self.subdaemons, awaits_reset)
+            || !self.shutdown.stop_next(&mut self.rt, now, &mut self.subdaemons)
         {
             return;
         }

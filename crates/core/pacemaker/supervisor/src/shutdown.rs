@@ -5,8 +5,8 @@ use std::time::Duration;
 use sansio::Now;
 use sansio::edge::{Level, Output};
 
-use crate::runtime::{Exit, Runtime, SIGABRT, SIGKILL, SIGTERM, Timer};
-use crate::subdaemon::{CONTROLLER, FENCER, ProcessState, Subdaemon};
+use crate::runtime::{Exit, Runtime, SIGABRT, Timer};
+use crate::subdaemon::{CONTROLLER, ProcessState, Subdaemon};
 
 /// How long a subdaemon has to exit after SIGTERM. The controller has no limit, because it must
 /// stop the resources.
@@ -48,22 +48,17 @@ impl Shutdown {
 
     /// Terminates the last subdaemon that is still running, unless that was done before. Returns
     /// true once all subdaemons are down.
-    ///
-    /// [PCMKD-2] If `awaits_reset`, the fencer is killed, because it would withdraw the node's watchdog
-    /// in a clean stop (FENCE-32).
     pub(crate) fn stop_next(
         &mut self,
         rt: &mut Runtime,
         now: Now,
         subdaemons: &mut [Subdaemon],
-        awaits_reset: bool,
     ) -> bool {
         for (index, subdaemon) in subdaemons.iter_mut().enumerate().rev() {
             match subdaemon.state() {
                 ProcessState::Running { .. } => {
                     self.awaited = Some(index);
-                    let is_killed = awaits_reset && index == FENCER;
-                    if subdaemon.terminate(rt, if is_killed { SIGKILL } else { SIGTERM }) {
+                    if subdaemon.terminate(rt) {
                         rt.arm(Timer::StopReminder, now, REMINDER_INTERVAL);
                         if index == CONTROLLER {
                             rt.disarm(Timer::StopEscalation);

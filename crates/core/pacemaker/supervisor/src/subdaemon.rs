@@ -3,7 +3,7 @@
 use sansio::edge::{Account, Credentials, Launch, Level, ProcessCommand, ProcessId};
 use sansio::mutant;
 
-use crate::runtime::Runtime;
+use crate::runtime::{Runtime, SIGTERM};
 
 /// A subdaemon that has exited more than this many times is not respawned again [PCMKD-7].
 const MAX_RESPAWNS: u32 = 100;
@@ -41,8 +41,6 @@ pub const SUBDAEMONS: &[SubdaemonSpec] = &[
 
 /// The controller's index in [`SUBDAEMONS`].
 pub(crate) const CONTROLLER: usize = SUBDAEMONS.len() - 1;
-/// The fencer's index in [`SUBDAEMONS`].
-pub(crate) const FENCER: usize = 1;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ProcessState {
@@ -154,15 +152,15 @@ impl Subdaemon {
         }
     }
 
-    /// Sends the signal and disables respawning. Returns false if its process was terminated before.
-    pub(crate) fn terminate(&mut self, rt: &mut Runtime, signal: i32) -> bool {
+    /// Sends SIGTERM and disables respawning. Returns false if its process was sent SIGTERM before.
+    pub(crate) fn terminate(&mut self, rt: &mut Runtime) -> bool {
         if std::mem::replace(&mut self.is_terminating, true) {
             return false;
         }
         self.respawns = false;
         let (name, pid) = (self.name(), self.pid());
-        rt.log(Level::Notice, format!("Stopping {name} | sent signal {signal} to process {pid}"));
-        self.signal(rt, signal);
+        rt.log(Level::Notice, format!("Stopping {name} | sent signal {SIGTERM} to process {pid}"));
+        self.signal(rt, SIGTERM);
         true
     }
 

@@ -109,21 +109,6 @@ fn an_sbd_that_has_asked_early_is_not_waited_for() {
     assert_eq!(machine.alive().len(), SUBDAEMONS.len() + 1);
 }
 
-/// [PCMKD-2]
-#[test]
-fn a_fatal_error_does_not_release_the_watchdog() {
-    let shutdown_delay = Some(std::time::Duration::from_secs(30));
-    let mut machine = Machine::new(Config { shutdown_delay, ..config() }, &["sbd"]);
-    connect(&mut machine, 0);
-    request(&mut machine, "ping", "8_sbd");
-    machine.run();
-    machine.terminate("pacemaker-controld", Ok(100));
-    assert_eq!(machine.alive(), ["sbd"]);
-    assert!(machine.log.contains(&"signal 9 to pacemaker-fenced".into()), "{:?}", machine.log);
-    let replies = request(&mut machine, "ping", "8_sbd");
-    assert!(replies[1].contains("\"shutting_down\""), "{replies:?}");
-}
-
 #[test]
 fn a_shutdown_ends_although_sbd_never_asks_again() {
     let mut machine = Machine::new(Config { sbd_sync: Some(true), ..config() }, &["sbd"]);
