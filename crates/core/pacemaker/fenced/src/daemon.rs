@@ -144,7 +144,7 @@ impl Fencer {
         }
         let engine = self.engine.as_ref().filter(|_| !self.is_shutting_down);
         if let Some(watchdogs) = engine.and_then(Engine::known_watchdogs) {
-            self.watchdog_file.sync(watchdogs, &mut self.out);
+            self.watchdog_file.sync(&watchdogs, &mut self.out);
         }
     }
 

@@ -3,6 +3,7 @@
 //!
 //! Each controller reports this to its fencer. The fencers share the reports in `poke` messages.
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use pcmk_proto::fencer::{ActionResult, Message, SERVICE, WatchdogReport};
@@ -101,10 +102,15 @@ impl WatchdogEvidence {
 }
 
 impl Engine {
-    /// Whether each known node has a watchdog, or `None` if watchdog fencing has never been used.
-    pub fn known_watchdogs(&self) -> Option<&BTreeMap<String, bool>> {
+    /// What to store about each node's watchdog, or `None` if there is nothing. While watchdog fencing
+    /// is disabled, sbd may be stopped anywhere, so no node is stored as having one.
+    pub fn known_watchdogs(&self) -> Option<Cow<'_, BTreeMap<String, bool>>> {
         let known = &self.evidence.has_watchdog;
-        (self.watchdog.is_enabled() || !known.is_empty()).then_some(known)
+        if self.watchdog.is_enabled() {
+            return Some(Cow::Borrowed(known));
+        }
+        let unarmed = || Cow::Owned(known.keys().map(|node| (node.clone(), false)).collect());
+        (!known.is_empty() && !self.config.awaits_topology()).then(unarmed)
     }
 
     /// Adds what an earlier run of this fencer has stored.
@@ -125,12 +131,9 @@ impl Engine {
         &mut self,
         peers_may_leave_services: bool,
     ) -> Option<BTreeMap<String, bool>> {
-        let mut stored = self.known_watchdogs()?.clone();
+        let mut stored = self.known_watchdogs()?.into_owned();
         let local_name = self.node_name().to_ascii_lowercase();
-        if peers_may_leave_services
-            || self.evidence.has_seen_maintenance
-            || !self.watchdog.is_enabled()
-        {
+        if peers_may_leave_services || self.evidence.has_seen_maintenance {
             let others = stored.iter_mut().filter(|(node, _)| **node != local_name);
             others.for_each(|(node, has_watchdog)| *has_watchdog &= !self.is_present(node));
         }

@@ -137,7 +137,8 @@ enum Event {
 
 impl Node {
     pub(super) fn drop_engine(&mut self) {
-        let known = self.engine.take().and_then(|engine| engine.known_watchdogs().cloned());
+        let known =
+            self.engine.take().and_then(|engine| Some(engine.known_watchdogs()?.into_owned()));
         self.watchdogs.extend(known.into_iter().flatten());
     }
 }
