@@ -303,7 +303,8 @@ impl Spec {
         fs::write(dir.cib(), cib.to_string()).map_err(failed)
     }
 
-    /// Whether every node runs only the current Systole, also after an upgrade.
+    /// Whether every cluster node runs only the current Systole, also after an upgrade. Remote nodes do
+    /// not count, because they do not affect the feature set of a new cluster.
     fn runs_only_systole(&self) -> bool {
         let is_ours = |mix: &Mix| (1..=self.nodes).all(|n| mix.ours(n).len() == DAEMONS.len());
         is_ours(&self.mix) && self.upgrade.iter().all(is_ours) && self.initial_trees.is_empty()

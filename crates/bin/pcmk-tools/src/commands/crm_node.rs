@@ -317,7 +317,7 @@ fn remove(node: &str) -> Result<(), NodeError> {
     let mut cib =
         CibSource::open(TOOL).map_err(|code| failed("CIB", code.modern()))?.quiet_if_missing();
     if let Some(name) = wait_until_empty(&mut cib, node).map_err(|code| failed("CIB", code))? {
-        release_id(&mut cib, &name)?;
+        spare_id::release_id(&mut cib, &name)?;
         return Err(NodeError::MayBeActive(name));
     }
     let spellings = match is_id {
@@ -346,46 +346,6 @@ fn remove(node: &str) -> Result<(), NodeError> {
             .map_err(|code| failed("CIB", code))?;
     }
     cib.finish().map_err(|code| failed("CIB", code.modern()))
-}
-
-/// [REM-34] Gives a spare ID to a node that must stay in the CIB, if Corosync no longer lists its own.
-/// pcs gives that ID to the next new node, whose empty history would replace this node's.
-fn release_id(cib: &mut CibSource, name: &str) -> Result<(), NodeError> {
-    let known = known_nodes()?;
-    let is_listed = |id: &str| known.iter().any(|node| node.id == id && !node.is_unlisted);
-    let result = query_xpath(cib, "/cib").and_then(|live| {
-        let change = spare_id::Change::find(&live, name);
-        if change.as_ref().is_some_and(|it| is_listed(&it.old_id)) {
-            crate::print::print_error(&format!(
-                "crm_node: Corosync still lists node {name}. If you delete it from corosync.conf, \
-                 run this command again before you add a node, which could get the same ID\n"
-            ));
-            return Ok(None);
-        }
-        change.map(|it| it.apply(cib, CallOptions::DRY_RUN).map(|()| it)).transpose()
-    });
-    let result = match result {
-        Ok(None) => return Ok(()),
-        Ok(Some(change)) => {
-            // A controller that still has the node in its cache would restore the former ID.
-            let key = [("id", change.old_id.as_str())];
-            request::send(TOOL, Recipient::LocalController, Task::RemoveNodeCache, &key)?;
-            change.apply(cib, CallOptions::empty()).map(|()| change)
-        }
-        Err(code) => Err(code),
-    };
-    crate::print::print_error(&match result {
-        Ok(spare_id::Change { old_id, new_id, .. }) => format!(
-            "crm_node: Node {name} stays in the CIB with the ID {new_id}, so that a new node can \
-             have the ID {old_id}\n"
-        ),
-        Err(code) => format!(
-            "crm_node: Could not release the ID of node {name}: {}. Do not add a node until this \
-             one is removed, because it could get the same ID\n",
-            code.text()
-        ),
-    });
-    Ok(())
 }
 
 /// Fails if the node stays a member. Removing a member would erase its resource history, and the

@@ -241,6 +241,10 @@ impl Executors {
         Some(status)
     }
 
+    pub(crate) fn has_local_services(&self) -> bool {
+        self.local.as_ref().is_some_and(|executor| executor.resources.has_services())
+    }
+
     /// Whether the CIB manager has yet to confirm an update of any node's history.
     pub(crate) fn has_unwritten(&mut self) -> bool {
         self.all().any(|resources| resources.has_unwritten())

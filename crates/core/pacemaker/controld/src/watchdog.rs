@@ -118,16 +118,19 @@ impl WatchdogCheck {
 
     /// [FENCE-32] Sends the fencer the result of the local check, and which remote nodes are
     /// connected. `remotes` has each one's name, and whether it has a watchdog.
+    /// `needs_fencing` returns whether a local service would be recovered only after a fencing.
     pub(crate) fn report<'a>(
         &mut self,
         rt: &mut Runtime,
         fencer: &mut FencerLink,
         local_name: &'a str,
+        needs_fencing: impl FnOnce() -> bool,
         remotes: impl Iterator<Item = (&'a str, bool)>,
     ) {
         let Some(list) = self.nodes.as_deref().filter(|_| fencer.is_ready()) else { return };
         let mut report = WatchdogReport {
             leaves_no_services: self.leaves_services == Some(false),
+            needs_fencing_if_lost: self.leaves_services.is_none() && needs_fencing(),
             has_seen_maintenance: self.has_seen_maintenance,
             ..WatchdogReport::default()
         };

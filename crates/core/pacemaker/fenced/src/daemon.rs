@@ -162,15 +162,19 @@ impl Fencer {
             EngineOutput::Log { level, text } => self.log(level, text),
             EngineOutput::Journal(event) => self.out.push(event.to_output()),
             EngineOutput::Panic => {
-                let reason = "watchdog fencing".to_owned();
-                self.out.push(event_journal::Event::Reset { reason }.to_output());
-                if self.config.flush {
-                    self.out.push(Output::SyncDisks);
-                }
-                self.out.push(Output::Reset(self.config.reset));
+                self.reset_node("watchdog fencing");
                 self.out.push(Output::Exit { code: exit::PANIC });
             }
         }
+    }
+
+    /// Performs `PCMK_panic_action`. Later outputs take effect only if that fails.
+    fn reset_node(&mut self, reason: &str) {
+        self.out.push(event_journal::Event::Reset { reason: reason.to_owned() }.to_output());
+        if self.config.flush {
+            self.out.push(Output::SyncDisks);
+        }
+        self.out.push(Output::Reset(self.config.reset));
     }
 
     /// Sends a message to one peer, or to all fencers including this one.
@@ -355,6 +359,15 @@ impl Fencer {
         self.is_shutting_down = true;
         let cib = self.cib.as_ref().and_then(CibCopy::document);
         let may_leave = cib.is_some_and(|cib| may_leave_services(cib.root()));
+        let is_connected = |client_id: &str| self.sessions.is_connected(client_id);
+        if self.engine.as_ref().is_some_and(|it| it.must_reset_on_stop(may_leave, is_connected)) {
+            let reason = "Pacemaker is stopping without having stopped its services";
+            self.log(
+                Level::Critical,
+                format!("Resetting this node for watchdog fencing: {reason}"),
+            );
+            self.reset_node(reason);
+        }
         if let Some(stored) = self.engine.as_mut().and_then(|it| it.leave_watchdogs(may_leave)) {
             self.watchdog_file.sync_at_once(&stored, &mut self.out);
             // The withdrawal must be sent before the fencer leaves the group.

@@ -5,7 +5,7 @@ use sansio::edge::{Level, Output, Reset};
 use crate::runtime::{Exit, Runtime, SIGKILL};
 use crate::sbd::Sbd;
 
-/// How the node is brought down if sbd is not running.
+/// How the node is brought down.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PanicAction {
     pub reset: Reset,
@@ -33,21 +33,20 @@ impl PanicAction {
     }
 }
 
-/// Brings the node down. If sbd is running, it is killed instead, so that the watchdog resets the
-/// node even if something else hangs.
+/// Brings the node down. If sbd is running, it is killed first, so that the watchdog resets the node
+/// even if the reset hangs. That alone is not enough, because systemd restarts a killed sbd.
 pub(crate) fn panic_node(rt: &mut Runtime, sbd: &Sbd, action: PanicAction, cause: &str) {
     rt.push(event_journal::Event::Reset { reason: cause.to_owned() }.to_output());
     if let Some((process, pid)) = sbd.running() {
         rt.log(Level::Critical, format!("Signaling sbd[{pid}] to panic the system: {cause}"));
         rt.signal(process, SIGKILL);
-    } else {
-        rt.log(Level::Critical, format!("Panicking the system directly: {cause}"));
-        if action.flush {
-            rt.push(Output::SyncDisks);
-        }
-        rt.push(Output::Reset(action.reset));
-        // The driver performs the remaining outputs only if the reset fails.
-        rt.log(Level::Error, "Panic failed: reset this node manually or fence it");
     }
+    rt.log(Level::Critical, format!("Panicking the system directly: {cause}"));
+    if action.flush {
+        rt.push(Output::SyncDisks);
+    }
+    rt.push(Output::Reset(action.reset));
+    // The driver performs the remaining outputs only if the reset fails.
+    rt.log(Level::Error, "Panic failed: reset this node manually or fence it");
     rt.exit(Exit::Fatal);
 }

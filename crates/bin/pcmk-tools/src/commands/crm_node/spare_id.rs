@@ -6,18 +6,60 @@ use ha_xml::{Document, NodeRef};
 use pcmk_proto::cib::{Call, CallOptions, Operation};
 use pcmk_types::codes::ReturnCode;
 
-use crate::cib_source::CibSource;
+use super::{NodeError, TOOL, known_nodes};
+use crate::cib_source::{CibSource, query_xpath};
+use crate::daemons::request::{self, Recipient, Task};
+
+/// [REM-34] Gives a spare ID to a node that must stay in the CIB, if Corosync no longer lists its own.
+/// pcs gives that ID to the next new node, whose empty history would replace this node's.
+pub(super) fn release_id(cib: &mut CibSource, name: &str) -> Result<(), NodeError> {
+    let known = known_nodes()?;
+    let is_listed = |id: &str| known.iter().any(|node| node.id == id && !node.is_unlisted);
+    let result = query_xpath(cib, "/cib").and_then(|live| {
+        let change = Change::find(&live, name);
+        if change.as_ref().is_some_and(|it| is_listed(&it.old_id)) {
+            crate::print::print_error(&format!(
+                "crm_node: Corosync still lists node {name}. If you delete it from corosync.conf, \
+                 run this command again before you add a node, which could get the same ID\n"
+            ));
+            return Ok(None);
+        }
+        change.map(|it| it.apply(cib, CallOptions::DRY_RUN).map(|()| it)).transpose()
+    });
+    let result = match result {
+        Ok(None) => return Ok(()),
+        Ok(Some(change)) => {
+            // A controller that still has the node in its cache would restore the former ID.
+            let key = [("id", change.old_id.as_str())];
+            request::send(TOOL, Recipient::LocalController, Task::RemoveNodeCache, &key)?;
+            change.apply(cib, CallOptions::empty()).map(|()| change)
+        }
+        Err(code) => Err(code),
+    };
+    crate::print::print_error(&match result {
+        Ok(Change { old_id, new_id, .. }) => format!(
+            "crm_node: Node {name} stays in the CIB with the ID {new_id}, so that a new node can \
+             have the ID {old_id}\n"
+        ),
+        Err(code) => format!(
+            "crm_node: Could not release the ID of node {name}: {}. Do not add a node until this \
+             one is removed, because it could get the same ID\n",
+            code.text()
+        ),
+    });
+    Ok(())
+}
 
 /// A change of one node's ID in both the configuration and the status.
-pub(super) struct Change {
-    pub(super) old_id: String,
-    pub(super) new_id: String,
+struct Change {
+    old_id: String,
+    new_id: String,
     patch: Document,
 }
 
 impl Change {
     /// Returns `None` if no cluster node has this name, or if it has a spare ID already.
-    pub(super) fn find(cib: &Document, name: &str) -> Option<Self> {
+    fn find(cib: &Document, name: &str) -> Option<Self> {
         let mut states = cib_status::cluster_nodes(cib.root());
         let old_id = states.find(|it| it.name().eq_ignore_ascii_case(name))?.id();
         if is_spare_id(old_id) {
@@ -52,11 +94,7 @@ impl Change {
         Some(Self { old_id: old_id.to_owned(), new_id, patch })
     }
 
-    pub(super) fn apply(
-        &self,
-        cib: &mut CibSource,
-        options: CallOptions,
-    ) -> Result<(), ReturnCode> {
+    fn apply(&self, cib: &mut CibSource, options: CallOptions) -> Result<(), ReturnCode> {
         let call = Call::new(Operation::ApplyPatch).with(CallOptions::SYNC_CALL | options);
         cib.execute(Call { data: Some(self.patch.root()), ..call })
     }
@@ -65,7 +103,6 @@ impl Change {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cib_source::query_xpath;
 
     #[test]
     fn a_node_keeps_its_attributes_and_history_under_an_unused_id() {

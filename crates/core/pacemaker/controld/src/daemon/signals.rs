@@ -415,7 +415,9 @@ impl Controller {
     }
 
     pub(super) fn report_watchdogs(&mut self) {
-        let Self { rt, fencer, nodes, remotes, .. } = self;
-        self.watchdog.report(rt, fencer, nodes.local_name(), remotes.watchdogs(&self.executors));
+        let Self { rt, fencer, nodes, remotes, executors, options, .. } = self;
+        let needs_fencing = || options.has_fencing && executors.has_local_services();
+        let remotes = remotes.watchdogs(executors);
+        self.watchdog.report(rt, fencer, nodes.local_name(), needs_fencing, remotes);
     }
 }

@@ -49,7 +49,7 @@ impl LocalResources {
         !self.has_services() && self.claims.iter().next().is_none()
     }
 
-    fn has_services(&self) -> bool {
+    pub(crate) fn has_services(&self) -> bool {
         let mut active = self.history.values().filter(|it| it.is_active()).map(|it| &it.agent);
         active.any(|it| !it.is_connection() && !it.class.eq_ignore_ascii_case("stonith"))
             || self.claims.arrivals().next().is_some()

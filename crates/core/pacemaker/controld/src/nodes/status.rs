@@ -196,9 +196,14 @@ pub(crate) fn delete_conflicts(
         let owner_id = owner.0.to_string();
         let is_kept = is_spare_id(id) && !nodes.is_active(owner.0);
         let (id, kept) = if is_kept { (owner_id.as_str(), id) } else { (id, owner_id.as_str()) };
-        let text = format!(
-            "Deleting unknown node {id}/{name} which has conflicting uname with node {kept}"
-        );
+        let text = match is_kept {
+            true => {
+                format!("Keeping node {name} under the ID {kept} until it joins with the ID {id}")
+            }
+            false => {
+                format!("Deleting unknown node {id}/{name} which has conflicting uname with {kept}")
+            }
+        };
         rt.log(Level::Notice, text);
         for (section, element_name) in [("nodes", "node"), ("status", "node_state")] {
             let stale = element(element_name, &[("id", id), ("uname", name)]);

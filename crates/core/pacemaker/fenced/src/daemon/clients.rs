@@ -42,6 +42,10 @@ impl Sessions {
         self.by_conn.len()
     }
 
+    pub(super) fn is_connected(&self, client_id: &str) -> bool {
+        self.clients.by_id(client_id).is_some()
+    }
+
     pub(super) fn on_accepted(&mut self, conn: Conn, service: &str, peer: Credentials) {
         self.clients.accepted(conn, service, peer, &*self.users);
         self.by_conn.insert(conn, Session::default());

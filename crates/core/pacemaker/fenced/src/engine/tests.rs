@@ -2,6 +2,7 @@
 //! expect are the ones that Pacemaker's `cts-fencing` matches.
 
 mod pending;
+mod watchdogs;
 
 use std::time::Duration;
 

@@ -35,6 +35,8 @@ pub(super) struct WatchdogEvidence {
     reports: BTreeMap<String, WatchdogReport>,
     /// The latest report of the local controller.
     local_report: Option<WatchdogReport>,
+    /// The client ID of the controller that sent `local_report`.
+    local_reporter: String,
     /// A DC has reported a node's transient maintenance. That DC may leave before this fencer does.
     has_seen_maintenance: bool,
 }
@@ -121,6 +123,21 @@ impl Engine {
         }
     }
 
+    /// [FENCE-39] Whether this node must reset itself as Pacemaker stops: its controller has exited
+    /// without an approved shutdown, and the peers wait for its watchdog to end its services.
+    pub fn must_reset_on_stop(
+        &self,
+        may_leave_services: bool,
+        is_connected: impl FnOnce(&str) -> bool,
+    ) -> bool {
+        let Some(report) = &self.evidence.local_report else { return false };
+        report.needs_fencing_if_lost
+            && report.armed.iter().any(|node| node.eq_ignore_ascii_case(self.node_name()))
+            && self.watchdog.covers(self.node_name())
+            && !(may_leave_services || self.evidence.has_seen_maintenance)
+            && !is_connected(&self.evidence.local_reporter)
+    }
+
     /// [FENCE-32] Prepares for the stop of Pacemaker, after which sbd exits without a reset. Withdraws
     /// this node's watchdog unless its controller has left no service running, and returns what to
     /// store.
@@ -142,7 +159,7 @@ impl Engine {
         if !is_empty && stored.contains_key(&local_name) {
             stored.insert(local_name.clone(), false);
             let report = WatchdogReport { unarmed: vec![local_name], ..WatchdogReport::default() };
-            self.on_local_watchdog_report(report);
+            self.set_local_report(report);
         }
         Some(stored)
     }
@@ -174,8 +191,13 @@ impl Engine {
         }
     }
 
-    /// Broadcasts the local controller's report if it has changed.
-    pub(super) fn on_local_watchdog_report(&mut self, report: WatchdogReport) {
+    pub(super) fn on_local_watchdog_report(&mut self, client_id: &str, report: WatchdogReport) {
+        client_id.clone_into(&mut self.evidence.local_reporter);
+        self.set_local_report(report);
+    }
+
+    /// Broadcasts this node's report if it has changed.
+    fn set_local_report(&mut self, report: WatchdogReport) {
         if self.evidence.local_report.replace(report.clone()) != Some(report) {
             self.broadcast_watchdog_report();
         }

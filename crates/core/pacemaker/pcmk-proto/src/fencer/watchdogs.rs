@@ -6,6 +6,7 @@ const ARMED: &str = "st_with_watchdog";
 const UNARMED: &str = "st_without_watchdog";
 const PRESUMED: &str = "st_presumed_watchdog";
 const EMPTY: &str = "st_leaves_no_services";
+const SERVICES: &str = "st_needs_fencing";
 const MAINTENANCE: &str = "st_transient_maintenance";
 
 /// The watchdog checks of a controller's own node and of the remote nodes that are connected to it.
@@ -21,6 +22,8 @@ pub struct WatchdogReport {
     pub presumed: Vec<String>,
     /// The controller has completed a clean shutdown, and no service runs on its node.
     pub leaves_no_services: bool,
+    /// Fencing is enabled, a service runs on the controller's node, and no shutdown has been approved.
+    pub needs_fencing_if_lost: bool,
     /// The controller has seen a node with a transient `maintenance` attribute while it was the DC. A
     /// fencer's copy of the CIB has no status section.
     pub has_seen_maintenance: bool,
@@ -35,6 +38,7 @@ impl WatchdogReport {
             unarmed: names(element.attr(UNARMED)?),
             presumed: names(element.attr(PRESUMED).unwrap_or_default()),
             leaves_no_services: element.attr(EMPTY).is_some(),
+            needs_fencing_if_lost: element.attr(SERVICES).is_some(),
             has_seen_maintenance: element.attr(MAINTENANCE).is_some(),
         })
     }
@@ -43,7 +47,11 @@ impl WatchdogReport {
     pub fn attributes(&self) -> Vec<(&'static str, String)> {
         let lists = [(ARMED, &self.armed), (UNARMED, &self.unarmed), (PRESUMED, &self.presumed)];
         let lists = lists.into_iter().map(|(attribute, names)| (attribute, names.join(" ")));
-        let flags = [(EMPTY, self.leaves_no_services), (MAINTENANCE, self.has_seen_maintenance)];
+        let flags = [
+            (EMPTY, self.leaves_no_services),
+            (SERVICES, self.needs_fencing_if_lost),
+            (MAINTENANCE, self.has_seen_maintenance),
+        ];
         let flags = flags.into_iter().filter(|(_, is_set)| *is_set);
         lists.chain(flags.map(|(attribute, _)| (attribute, "true".to_owned()))).collect()
     }

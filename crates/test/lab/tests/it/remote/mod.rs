@@ -142,3 +142,16 @@ fn a_node_without_an_approved_shutdown_withdraws_its_watchdog() {
         remoted: Stack::Ours,
     });
 }
+
+#[test]
+fn a_node_that_abandons_a_service_resets_itself() {
+    watchdog::service_abandoned_during_a_shutdown(Pair {
+        cluster: Stack::Ours,
+        remoted: Stack::Ours,
+    });
+}
+
+#[test]
+fn a_remote_node_that_is_stopped_while_cut_off_resets_itself() {
+    watchdog::stopped_while_cut_off(Pair { cluster: Stack::Ours, remoted: Stack::Ours });
+}

@@ -25,6 +25,14 @@ pub(super) fn cut_off(pair: Pair) {
     assert_reset_precedes_recovery(&lab);
 }
 
+/// [RMD-13] systemd stops sbd together with the remote executor, so only that daemon can reset the node.
+pub(super) fn stopped_while_cut_off(pair: Pair) {
+    let lab = guarded(pair);
+    lab.order(&["cut", "1,2", "3"]);
+    lab.ok(REMOTE, "kill $(cat /run/sbd.pid) $(pidof pacemaker-remoted)");
+    assert_reset_precedes_recovery(&lab);
+}
+
 /// [BASED-33] The recovery takes longer than sbd's timeout, so an sbd that could not read the CIB
 /// would have reset its cluster node by then.
 pub(super) fn cut_off_after_a_raise(pair: Pair) {
@@ -95,13 +103,13 @@ pub(super) fn stopped_in_maintenance(pair: Pair) {
 /// no service was left running.
 pub(super) fn stopped_with_an_unmanaged_service(pair: Pair) {
     let lab = guarded(pair);
-    for (is_managed, has_watchdog) in [("true", "yes"), ("false", "no")] {
+    for (is_managed, outcome) in [("true", ""), ("false", "! ")] {
         lab.wait_until_on(1, "service", "n3");
         lab.ok(1, &format!("crm_resource -r service --meta -p is-managed -v {is_managed}"));
         lab.settle(1);
         lab.order(&["stop", "3"]);
         lab.wait_for_node(1, "n3", "online=\"false\"");
-        lab.wait(1, &format!("grep -x 'n3 {has_watchdog}' /var/lib/pacemaker/watchdog-nodes"));
+        lab.ok(1, &format!("{outcome}stonith_admin --reboot n3 --timeout 30"));
         lab.order(&["start", "3"]);
         lab.wait_until_online(1, "n3");
     }
@@ -112,10 +120,34 @@ pub(super) fn controller_killed_during_a_shutdown(pair: Pair) {
     let lab = guarded(pair);
     let stored = |line: &str| format!("grep -x '{line}' /var/lib/pacemaker/watchdog-nodes");
     lab.wait(1, &stored("n2 yes"));
-    lab.ok(2, "kill -STOP $(pidof pacemaker-controld) && kill $(pidof pacemakerd)");
-    lab.wait(2, &format!("grep 'Stopping pacemaker-controld' {LOG}"));
-    lab.ok(2, "kill -KILL $(pidof pacemaker-controld)");
+    kill_controller_during_shutdown(&lab, 2);
     lab.wait(1, &stored("n2 no"));
+}
+
+/// [FENCE-39] The same happens on a node with a service, so the fencer resets that node.
+pub(super) fn service_abandoned_during_a_shutdown(pair: Pair) {
+    let lab = guarded(pair);
+    lab.configure(
+        "<primitive id='local' class='ocf' provider='heartbeat' type='Dummy'/>",
+        "<rsc_location id='local-home' rsc='local' node='n2' score='100'/>",
+    );
+    lab.wait_until_on(1, "local", "n2");
+    lab.settle(1);
+    kill_controller_during_shutdown(&lab, 2);
+    lab.observed("the reset", |seen| {
+        matches!(seen.event, Event::Power { target: Node(2), on: false, .. })
+    });
+    lab.wait(1, "grep -x 'n2 yes' /var/lib/pacemaker/watchdog-nodes");
+}
+
+fn kill_controller_during_shutdown(lab: &RemoteLab, node: u32) {
+    lab.ok(node, "kill -STOP $(pidof pacemaker-controld) && kill $(pidof pacemakerd)");
+    lab.wait(node, &format!("grep 'Stopping pacemaker-controld' {LOG}"));
+    // The delay lets the command return before a reset ends its shell.
+    lab.ok(
+        node,
+        "setsid -f sh -c 'sleep 1; kill -KILL $(pidof pacemaker-controld)' >/dev/null 2>&1",
+    );
 }
 
 /// The cluster would assume that the node resets itself, so the node refuses to take part.

@@ -499,9 +499,12 @@ fn a_node_that_leaves_a_service_running_withdraws_its_watchdog() {
              lrmd_callid='1' lrmd_rsc_interval='0' lrmd_exec_rc='0' lrmd_exec_op_status='0' \
              lrmd_rsc_userdata_str='1:1:0:{UUID}'/>"
         );
+        assert_eq!(kit.count("stonith-ng", &["st_with_watchdog=\"n1\""]), 1, "{task}");
         kit.event("lrmd", &result);
+        assert_eq!(kit.count("stonith-ng", &["st_needs_fencing"]), withdrawals, "{task}");
         kit.input(Input::Stop);
         kit.receive(2, &message("do_shutdown", "crm_sys_to='crmd' crm_sys_from='tengine'", ""));
+        assert_eq!(kit.count("stonith-ng", &["st_needs_fencing"]), withdrawals, "{task}");
         let is_empty = ["st_with_watchdog=\"n1\"", "st_leaves_no_services"];
         assert_eq!(kit.count("stonith-ng", &is_empty), 1 - withdrawals, "{task}");
         assert_eq!(kit.count("stonith-ng", &["st_without_watchdog=\"n1\""]), withdrawals, "{task}");

@@ -124,6 +124,7 @@ impl Remoted {
         }
         self.controllers.push(conn);
         self.sbd.on_controller();
+        self.watchdog.is_relied_on = false;
         match self.phase {
             Phase::ShutdownRequested(_) | Phase::ShutdownAcknowledged(_) => {
                 self.request_shutdown(now, conn);

@@ -96,7 +96,7 @@ impl SbdLink {
         }
     }
 
-    fn is_safe_to_release(&self) -> bool {
+    pub(super) fn is_safe_to_release(&self) -> bool {
         self.active.is_empty() || self.is_unmanaged || mutant::active("RMD-12/remove")
     }
 

@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use pcmk_proto::executor::LACKS_WATCHDOG;
-use sansio::edge::{Conn, Input, Level, Output};
+use sansio::edge::{Conn, Input, Level, Output, Reset};
 use sansio::{Now, mutant};
 
 use super::{Phase, Remoted, Timer};
@@ -93,6 +93,7 @@ impl Remoted {
     /// Lets the executor finish its alerts and exit.
     pub(super) fn exit(&mut self, now: Now) {
         if self.phase != Phase::Exiting {
+            self.reset_if_unannounced();
             self.phase = Phase::Exiting;
             self.out.push(Output::StopListening(LISTENER));
             self.timers.clear();
@@ -100,5 +101,24 @@ impl Remoted {
                 self.delegate(now, Input::Stop);
             }
         }
+    }
+
+    /// [RMD-13] Reboots the node if the cluster will count on its watchdog to end its services. sbd
+    /// would do that, but the service manager stops sbd together with this daemon. A controller
+    /// that has acknowledged the shutdown has withdrawn the watchdog (FENCE-32).
+    fn reset_if_unannounced(&mut self) {
+        if !self.watchdog.is_relied_on
+            || self.sbd.is_safe_to_release()
+            || matches!(self.phase, Phase::ShutdownAcknowledged(_))
+            || mutant::active("RMD-13/remove")
+            || (self.phase != Phase::Serving && mutant::active("RMD-13/weaken"))
+        {
+            return;
+        }
+        let reason =
+            "the remote executor is exiting without the cluster, and services may be running";
+        self.log(Level::Critical, format!("Resetting this node for watchdog fencing: {reason}"));
+        self.out.push(event_journal::Event::Reset { reason: reason.to_owned() }.to_output());
+        self.out.push(Output::Reset(Reset::RebootNow));
     }
 }

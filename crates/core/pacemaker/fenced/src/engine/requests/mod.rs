@@ -77,8 +77,8 @@ impl Engine {
         }
         // [FENCE-32] The controller attaches its watchdog report to a request.
         let report = message.find_with_attr("st_device_id").and_then(WatchdogReport::read);
-        if let Some(report) = report.filter(|_| client.is_some_and(|client| client.privileged)) {
-            self.on_local_watchdog_report(report);
+        if let Some((report, client)) = report.zip(client.filter(|client| client.privileged)) {
+            self.on_local_watchdog_report(&client.id, report);
         }
         match self.dispatch_request(now, client, &requester, message) {
             Response::Deferred | Response::None => {}

@@ -219,14 +219,14 @@ pub(super) fn fatal_exits() {
 }
 
 #[test]
-fn a_panic_is_delegated_to_a_running_sbd() {
+fn a_panic_kills_sbd_and_resets_the_node() {
     let mut machine = Machine::new(config(), &["sbd"]);
     machine.run();
     machine.log.clear();
     machine.input(Input::Process(ProcessEvent::Panic));
-    let expected =
-        ["Signaling sbd[101] to panic the system: SIGQUIT", "signal 9 to sbd", "exit 100"];
-    assert_eq!(machine.log[..3], expected);
+    let expected = ["Signaling sbd[101] to panic the system: SIGQUIT", "signal 9 to sbd"];
+    assert_eq!(machine.log[..2], expected);
+    assert!(machine.log.contains(&format!("reset {REBOOT:?}")), "{:?}", machine.log);
 }
 
 #[test]

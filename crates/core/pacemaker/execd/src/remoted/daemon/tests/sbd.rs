@@ -1,6 +1,9 @@
 //! What sbd learns from its pings.
 
-use super::{Bench, OLD, TOOL, assert_safety};
+use sansio::edge::{Input, Output, Reset};
+
+use super::{Bench, OLD, Outputs, TOOL, assert_safety};
+use crate::remoted::config::encode_sbd_timeout;
 use crate::remoted::message;
 
 fn guarded() -> Bench {
@@ -65,10 +68,54 @@ fn a_clean_exit_waits_for_sbd_but_not_for_ever() {
     for sbd_answers in [true, false] {
         let mut bench = guarded();
         request_start(&mut bench);
-        bench.input(sansio::edge::Input::Stop);
+        bench.input(Input::Stop);
         assert_eq!(bench.forward(OLD, "shutdown_nack", "0", "").exit(), None);
         assert!(is_released(&mut bench));
         let outputs = if sbd_answers { bench.leave(TOOL) } else { bench.pass(5) };
         assert_eq!(outputs.exit(), Some(0));
+    }
+}
+
+/// A node on whose watchdog the cluster relies.
+fn checked(has_service: bool) -> Bench {
+    let mut bench = guarded();
+    let data = "<lrmd_calldata><lrmd_op lrmd_watchdog='10s'/></lrmd_calldata>";
+    bench.request(OLD, "lrmd_check", "", data);
+    bench.input(Input::ConfigRead(Ok(encode_sbd_timeout(Some(5000)))));
+    if has_service {
+        request_start(&mut bench);
+    }
+    bench
+}
+
+fn resets(outputs: &Outputs) -> bool {
+    outputs.0.contains(&Output::Reset(Reset::RebootNow))
+}
+
+fn resets_when_stopped_after_a_cut(mut bench: Bench) -> bool {
+    bench.leave(OLD);
+    resets(&bench.input(Input::Stop))
+}
+
+#[test]
+fn a_node_with_a_service_resets_itself_if_the_cluster_has_not_heard_of_its_exit() {
+    assert_safety("RMD-13", || {
+        let mut unanswered = checked(true);
+        unanswered.input(Input::Stop);
+        resets_when_stopped_after_a_cut(checked(true)) && resets(&unanswered.pass(20))
+    });
+}
+
+#[test]
+fn no_other_exit_resets_the_node() {
+    assert!(!resets_when_stopped_after_a_cut(checked(false)), "the node is empty");
+    let mut unchecked = guarded();
+    request_start(&mut unchecked);
+    assert!(!resets_when_stopped_after_a_cut(unchecked), "watchdog fencing is off");
+    for answer in ["shutdown_ack", "shutdown_nack"] {
+        let mut bench = checked(true);
+        bench.input(Input::Stop);
+        assert!(!resets(&bench.forward(OLD, answer, "0", "")), "{answer}");
+        assert!(!resets(&bench.leave(OLD)), "{answer}");
     }
 }

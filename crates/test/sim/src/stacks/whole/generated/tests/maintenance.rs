@@ -1,6 +1,7 @@
 //! Cases in which Pacemaker is restarted during maintenance.
 
 use super::*;
+use crate::stacks::whole::CONTROLLER;
 
 regression_seeds!(
     a_restart_in_maintenance_interrupts_nothing,
@@ -39,5 +40,27 @@ fn a_node_that_was_stopped_in_maintenance_is_not_fenced_by_its_watchdog() {
             sansio::mutant::set(None);
             assert_eq!(found, Some(Checker::FencingResult), "{stopped:?}");
         }
+    }
+}
+
+/// [FENCE-39] The controller of n1 dies while the stop of `a` hangs. Only a reset of n1 lets the
+/// other nodes recover `a`. If any resource is unmanaged, n1 is left alone.
+#[test]
+fn a_node_that_stops_without_its_controller_resets_itself() {
+    for is_managed in [true, false] {
+        let n1 = Target::Node(Node(1));
+        let mut case = case(&[
+            Action::FailNext(Which::Id("a".into()), Verb::Stop, None),
+            Action::Run(n1.clone(), Software::Nothing),
+            Action::Kill(n1, CONTROLLER),
+        ]);
+        case.steps[2].0 = Trigger::AfterMs(2000);
+        case.config.fencing = Fencing::Watchdog;
+        set_property(&mut case.config, "stonith-watchdog-timeout", "10s");
+        set_meta(&mut case.config, 1, "is-managed", &is_managed.to_string());
+        let mut driver = Driver::new(&case, &case.config, TraceRetention::Hash);
+        assert_eq!(driver.run(&case).err().map(|it| it.checker), None, "{:#?}", driver.story);
+        let is_reset = driver.story.iter().any(|line| line.ends_with("n1 panics"));
+        assert_eq!(is_reset, is_managed, "{:#?}", driver.story);
     }
 }
