@@ -102,16 +102,13 @@ pub(super) fn stopped_in_maintenance(pair: Pair) {
 /// [FENCE-32] The shutdown of a remote node also ends its sbd, so its watchdog counts afterwards only if
 /// no service was left running.
 pub(super) fn stopped_with_an_unmanaged_service(pair: Pair) {
-    let lab = guarded(pair);
     for (is_managed, outcome) in [("true", ""), ("false", "! ")] {
-        lab.wait_until_on(1, "service", "n3");
+        let lab = guarded(pair);
         lab.ok(1, &format!("crm_resource -r service --meta -p is-managed -v {is_managed}"));
         lab.settle(1);
         lab.order(&["stop", "3"]);
         lab.wait_for_node(1, "n3", "online=\"false\"");
         lab.ok(1, &format!("{outcome}stonith_admin --reboot n3 --timeout 30"));
-        lab.order(&["start", "3"]);
-        lab.wait_until_online(1, "n3");
     }
 }
 
