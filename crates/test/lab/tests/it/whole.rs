@@ -125,6 +125,11 @@ fn a_new_node_does_not_erase_the_history_of_a_node_with_its_id() {
     wait("crm_mon -1 | grep 'Online: . n1 n2 n4'");
     run(1, "crm_resource -r db --locate | grep n3").unwrap();
 
+    for tool in ["systole why db", "systole check"] {
+        let advice = run(1, &format!("{tool}; true")).unwrap();
+        let words = Vec::from_iter(advice.split_whitespace()).join(" ");
+        assert!(words.contains("run `stonith_admin --confirm n3`"), "{tool}: {advice}");
+    }
     run(1, "stonith_admin --confirm n3").unwrap();
     wait("crm_node --force --remove n3");
     wait(

@@ -17,6 +17,7 @@ mod results;
 mod returns;
 mod roll_call;
 mod rules;
+mod spare_ids;
 mod takeover;
 mod terminations;
 mod throttle;
