@@ -306,11 +306,15 @@ fn monitor(style: &Style, services: &mut Services) -> Result<(), Exit> {
     if let Some(votequorum) = &mut services.votequorum {
         votequorum.track_changes().map_err(report_failure(START_VOTES))?;
     }
-    let mut representative = 0;
+    let (mut representative, mut ring_seq) = (0, None);
     loop {
         let view = wait(services.quorum.next_status(None), DISPATCH)?;
-        if let Some(votequorum) = &mut services.votequorum {
-            representative = wait(votequorum.next_ring(None), DISPATCH_VOTES)?.rep.0;
+        // Quorum can change without a new ring, as when a quorum device is lost.
+        while let Some(votequorum) = &mut services.votequorum
+            && ring_seq < Some(view.ring_seq)
+        {
+            let ring = wait(votequorum.next_ring(None), DISPATCH_VOTES)?;
+            (representative, ring_seq) = (ring.rep.0, Some(ring.seq));
         }
         let shown = show(style, services, &view, representative);
         print("\n");

@@ -1,5 +1,7 @@
 //! Tests with three nodes: members, links, votes, and the loss of a node.
 
+use std::io::{BufRead, BufReader};
+
 use crate::node::{Node, User, VOTEQUORUM, Vendor, configuration, three, until};
 use crate::same::{Outcome, same};
 
@@ -108,4 +110,22 @@ fn a_ring_over_knet_loses_its_quorum() {
     });
     assert_eq!(ours, theirs);
     assert!(ours.stdout.matches("Quorum information").count() >= 2, "{ours:?}");
+}
+
+/// Upstream's monitor waits for the next ring instead.
+#[test]
+fn the_monitor_shows_a_change_of_quorum_within_a_ring() {
+    let [mut node, ..] = three();
+    node.start(&configuration("udpu", &ADDRESSES, VOTEQUORUM));
+    until("one member", || members(&node) == 1);
+    let mut monitor =
+        node.spawn(Vendor::Ours, User::Root, "/usr/bin/timeout 120 corosync-quorumtool -m");
+    let lines = BufReader::new(monitor.stdout.take().unwrap()).lines().map(Result::unwrap);
+    let mut states = lines.filter(|line| line.starts_with("Quorate:"));
+    assert!(states.next().unwrap().ends_with("No"));
+    node.run(Vendor::Ours, User::Root, "corosync-quorumtool -e 1", "");
+    assert!(states.next().expect("a second status").ends_with("Yes"));
+    node.run(Vendor::Ours, User::Root, "corosync-cfgtool -H --force", "");
+    node.wait_for_exit();
+    monitor.wait().unwrap();
 }

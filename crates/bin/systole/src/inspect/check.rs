@@ -119,10 +119,8 @@ impl LocalChecker {
             nodes.child_with_id("node", &id.to_string())?.attr("uname")
         });
         let mut cib = cib.snapshot();
-        // Only a DC updates this attribute.
         if quorate == Some(false) {
-            cib.set_attr(cib.root().id(), "have-quorum", "0")
-                .map_err(pcmk_client::cib::Error::Encode)?;
+            cib::note_lack_of_quorum(&mut cib)?;
         }
         let evidence = Evidence {
             cib: Some(cib),

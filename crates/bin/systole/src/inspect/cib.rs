@@ -24,15 +24,25 @@ pub(crate) fn connect() -> Result<Client, InspectError> {
     Ok(Client::connect_for_whole_cib(CLIENT_NAME)?)
 }
 
-/// Queries the live CIB. `have-quorum` is cleared if Corosync has no quorum, because only a DC
-/// updates that attribute.
+/// Queries the live CIB, and corrects its `have-quorum`.
 pub(crate) fn live() -> Result<Document, InspectError> {
     let mut cib = query(&mut connect()?, CallOptions::SYNC_CALL)?;
     if corosync::is_quorate(COROSYNC_WAIT)? == Some(false) {
-        cib.set_attr(cib.root().id(), "have-quorum", "0")
-            .map_err(pcmk_client::cib::Error::Encode)?;
+        note_lack_of_quorum(&mut cib)?;
     }
     Ok(cib)
+}
+
+/// Clears `have-quorum` on a node without quorum, because only a DC updates that attribute. It
+/// stays if the DC is a member that has quorum through a device's vote, which this node lacks.
+pub(crate) fn note_lack_of_quorum(cib: &mut Document) -> Result<(), InspectError> {
+    if let Some(dc) = cib.root().attr("dc-uuid").and_then(|id| id.parse().ok())
+        && corosync::has_quorum_with_device(dc, COROSYNC_WAIT)?
+    {
+        return Ok(());
+    }
+    cib.set_attr(cib.root().id(), "have-quorum", "0").map_err(pcmk_client::cib::Error::Encode)?;
+    Ok(())
 }
 
 /// The local node's CIB, as far as this user's ACL allows.

@@ -9,6 +9,9 @@ use inspect::dashboard::{LinkSample, RingSample};
 
 use super::InspectError;
 
+/// `VOTEQUORUM_NODESTATE_MEMBER`.
+const MEMBER: u32 = 1;
+
 pub(crate) struct CorosyncClient {
     cmap: Cmap,
     stats: Cmap,
@@ -147,7 +150,24 @@ impl CorosyncClient {
 
 /// Corosync did not respond within `timeout`, so the local CIB may be outdated.
 pub(super) fn is_quorate(timeout: Duration) -> Result<Option<bool>, InspectError> {
+    within(timeout, || Quorum::open().and_then(|mut it| it.is_quorate()).ok())
+}
+
+/// Whether a node is a member for which the quorum device votes, and has enough votes with it.
+pub(super) fn has_quorum_with_device(node: u32, timeout: Duration) -> Result<bool, InspectError> {
+    let info = within(timeout, move || Votequorum::open().and_then(|mut it| it.info(node)))?;
+    Ok(info.is_ok_and(|it| {
+        it.state == MEMBER
+            && it.flags.contains(InfoFlags::DEVICE_CAST_VOTE)
+            && it.total_votes >= it.quorum
+    }))
+}
+
+fn within<T: Send + 'static>(
+    timeout: Duration,
+    call: impl FnOnce() -> T + Send + 'static,
+) -> Result<T, InspectError> {
     let (sender, receiver) = std::sync::mpsc::channel();
-    std::thread::spawn(move || sender.send(Quorum::open().and_then(|mut it| it.is_quorate()).ok()));
+    std::thread::spawn(move || sender.send(call()).is_ok());
     receiver.recv_timeout(timeout).map_err(|_| InspectError::CorosyncFrozen)
 }

@@ -8,7 +8,7 @@ use sansio::cluster::Node;
 use super::equal;
 use super::model::Model;
 use crate::Input;
-use crate::votequorum::{Config, Device, Message, NodeFlags};
+use crate::votequorum::{Config, Device, Message, NodeFlags, NodeList};
 
 const CLIENT: u64 = 7;
 
@@ -77,6 +77,16 @@ fn two_of_three_nodes_start_without_the_vote_of_ffsplit() {
     let mut model = Model::new(3, Config { device, ..equal(3) });
     model.become_rings(&[&[1], &[2, 3]]);
     assert_eq!(model.quorate(), [2, 3]);
+}
+
+/// [VQ-18] Node 1 has two of the three votes, and ffsplit may vote for node 2.
+#[test]
+fn with_unequal_votes_the_vote_of_ffsplit_is_expected() {
+    let device = Some(Device { votes: Some(1), is_ffsplit: true, ..Device::default() });
+    let nodes = Some(NodeList { own_votes: 2, nodes: 2, votes: 3 });
+    let mut model = Model::new(1, Config { nodes, device, ..Config::default() });
+    model.become_rings(&[&[1]]);
+    assert_eq!(model.quorate(), []);
 }
 
 #[test]

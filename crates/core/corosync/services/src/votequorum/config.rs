@@ -314,8 +314,10 @@ fn derive_device_votes(config: &Config, resolved: &mut Resolved) {
 /// [VQ-18] Expects the device's votes from the start. Otherwise a node with the device and the other
 /// nodes without it could each be a majority of the nodelist's votes.
 fn expect_device_votes(config: &Config, resolved: &mut Resolved) {
-    // That cannot happen with ffsplit, where the higher number would only cost quorum.
-    if config.device.is_some_and(|it| it.is_ffsplit && it.votes == Some(1)) {
+    // That cannot happen with ffsplit, where the higher number would only cost quorum. But ffsplit
+    // counts nodes, so it can vote for a half that has a minority of unequal votes.
+    let has_equal_votes = config.nodes.is_some_and(|it| it.nodes == it.votes);
+    if has_equal_votes && config.device.is_some_and(|it| it.is_ffsplit && it.votes == Some(1)) {
         return;
     }
     let votes = resolved.device_votes.unwrap_or(0);

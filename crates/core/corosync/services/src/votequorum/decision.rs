@@ -205,7 +205,7 @@ impl VoteQuorum {
     }
 
     /// Like `member_votes`, but includes a configured quorum device even if it does not vote.
-    fn votes_with_device(&self) -> (u32, u32) {
+    pub(super) fn votes_with_device(&self) -> (u32, u32) {
         let (votes, voters) = self.member_votes();
         if self.device.votes == 0 {
             return (votes, voters);

@@ -23,9 +23,7 @@ impl VoteQuorum {
         }
         let members = u32::try_from(members).unwrap_or(u32::MAX);
         let keeps_majority = members >= self.quorum && has_lost_nodes;
-        let may_win_tie = members <= self.quorum
-            && self.tie_breaker != TieBreaker::None
-            && self.has_lowest_node();
+        let may_win_tie = members <= self.quorum && self.tie_breaker != TieBreaker::None;
         let is_unchecked = mutant::active("VQ-5/remove");
         if !keeps_majority && !may_win_tie && !is_unchecked {
             return;

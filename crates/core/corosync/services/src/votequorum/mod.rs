@@ -256,9 +256,21 @@ impl VoteQuorum {
             self.log(Level::Warning, text);
         }
         let device_registered = self.has_device();
-        let old = *self.own();
+        let (old, old_barrier) = (*self.own(), self.ev_barrier);
+        let votes_of =
+            |it: &Config| (it.nodes, it.expected_votes, it.votes, it.device, it.highest_seen);
+        // A cluster that has shrunk could lose quorum if it expected the configured votes again.
+        let stays_shrunk = (self.last_man_standing || running.allow_downscale)
+            && votes_of(&running) == votes_of(config);
         match config::resolve(&self.config, Phase::Running { device_registered }) {
-            Ok(resolved) => self.apply_config(resolved),
+            Ok(resolved) => {
+                self.apply_config(resolved);
+                if stays_shrunk {
+                    (self.own_mut().expected_votes, self.ev_barrier) =
+                        (old.expected_votes, old_barrier);
+                    self.publish("ev_barrier", MapValue::U32(old_barrier));
+                }
+            }
             Err(error) => {
                 self.config = running;
                 self.log(Level::Critical, format!("{error}; keeping the previous quorum settings"));

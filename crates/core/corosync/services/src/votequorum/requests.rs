@@ -120,9 +120,37 @@ impl VoteQuorum {
         if expected < votes || (self.quorate && quorum > votes) {
             return Status::InvalidParam;
         }
+        if let Some((floor, remedy)) = self.expected_votes_floor().filter(|it| it.0 > expected) {
+            let is_unchanged = floor == self.own().expected_votes;
+            if is_unchanged || self.calculate(true, floor).0 > votes {
+                let text = format!("Cannot expect fewer than {floor} votes: {remedy}");
+                self.log(Level::Error, text);
+                return Status::InvalidParam;
+            }
+        }
         self.set_members_expected_votes(expected);
         self.send_reconfigure(Param::ExpectedVotes, self.me, expected);
         Status::Ok
+    }
+
+    /// [VQ-11] The number to which every member would raise lower expected votes again, with the
+    /// reason and the remedy.
+    fn expected_votes_floor(&self) -> Option<(u32, &'static str)> {
+        let device = (self.device.votes > 0).then(|| {
+            let remedy = "the quorum device counts even while it does not vote. Remove it from \
+                          corosync.conf and reload, or give this node more votes with \
+                          corosync-quorumtool -v";
+            (self.votes_with_device().0, remedy)
+        });
+        let config = &self.config;
+        let is_tracked =
+            config.expected_votes_tracking && !config.allow_downscale && !config.highest_seen;
+        let tracked = is_tracked.then_some((
+            self.tracked_votes,
+            "expected_votes_tracking has stored that number. Stop Corosync, and delete \
+             /var/lib/corosync/ev_tracking on every node",
+        ));
+        device.into_iter().chain(tracked).max_by_key(|it| it.0)
     }
 
     /// [VQ-11] Refuses a change after which the votes present would not reach the quorum, or the

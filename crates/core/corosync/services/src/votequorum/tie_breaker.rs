@@ -89,7 +89,7 @@ impl VoteQuorum {
     }
 
     /// Whether the lowest node of the last quorate partition is still a member.
-    pub(super) fn has_lowest_node(&self) -> bool {
+    fn has_lowest_node(&self) -> bool {
         self.lowest_node.is_some_and(|node| self.is_voter(node))
     }
 

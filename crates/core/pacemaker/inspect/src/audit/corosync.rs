@@ -108,10 +108,18 @@ fn check_device(conf: &CorosyncFacts, report: &mut Report) {
     let is_net = conf.settings.get("quorum.device.model").is_some_and(|it| it == "net");
     let algorithm = conf.settings.get("quorum.device.net.algorithm");
     let key = "quorum.device.votes";
-    if is_net && algorithm.is_none_or(|it| it == "ffsplit") && conf.number(key) != Some(1) {
+    let is_ffsplit = is_net && algorithm.is_none_or(|it| it == "ffsplit");
+    if is_ffsplit && conf.number(key) != Some(1) {
         let message = format!("The quorum device cannot vote, because ffsplit needs `{key}: 1`.");
         let step = "Set it, run `corosync-cfgtool -R`, and restart corosync-qdevice.";
         report.warn("quorum-votes", key, message, step);
+    }
+    let mut node_votes = conf.nodes().into_iter().map(|it| format!("{it}.quorum_votes"));
+    if is_ffsplit && let Some(key) = node_votes.find(|it| conf.number(it).is_some_and(|n| n != 1)) {
+        let message =
+            "The quorum device cannot vote, because ffsplit needs one vote for each node.";
+        let step = "Remove quorum_votes from the node list, reload, and restart corosync-qdevice.";
+        report.warn("quorum-votes", &key, message.into(), step);
     }
     for key in ["quorum.device.net.host", "totem.cluster_name"] {
         if is_net && !conf.settings.contains_key(key) {

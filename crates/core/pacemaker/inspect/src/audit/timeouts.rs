@@ -11,6 +11,9 @@ use crate::audit::{CorosyncFacts, Evidence, Report, SbdFacts};
 /// The defaults from corosync-qdevice(8).
 const DEVICE_TIMEOUT_MS: u32 = 10_000;
 const DEVICE_SYNC_TIMEOUT_MS: u32 = 30_000;
+/// How long sbd can take to notice a loss of quorum before its watchdog timeout begins: its I/O
+/// timeout of 3 s, and two loops of 1 s.
+const SBD_DETECTION_MS: u32 = 5000;
 
 pub(crate) fn check(evidence: &Evidence, plan: Option<&Plan>, report: &mut Report) {
     let watchdog_wait = plan.map(|plan| plan.options.raw(&STONITH_WATCHDOG_TIMEOUT));
@@ -26,10 +29,10 @@ pub(crate) fn check(evidence: &Evidence, plan: Option<&Plan>, report: &mut Repor
         let Some(sbd) = &facts.sbd else { continue };
         evidence.corosync().iter().for_each(|conf| check_watchdog(sbd, conf, report));
         check_disks(sbd, plan, report);
-        if let Some(reason) = plan
+        let obstacle = plan
             .filter(|_| relies_on_sbd)
-            .and_then(|plan| reset_obstacle(sbd, evidence.corosync(), plan))
-        {
+            .and_then(|plan| reset_obstacle(sbd, evidence.corosync(), plan));
+        if let Some(reason) = obstacle {
             let message = format!(
                 "Watchdog fencing cannot rely on an isolated node to reset itself: {reason}."
             );
@@ -55,7 +58,25 @@ pub(crate) fn check(evidence: &Evidence, plan: Option<&Plan>, report: &mut Repor
                 message,
                 "Raise it, so that a lost node has reset before its resources are recovered.",
             );
+        } else if wait_ms > 0 && obstacle.is_none() && sbd.disks.is_empty() {
+            evidence.corosync().iter().for_each(|it| check_device_wait(wait_ms, sbd, it, report));
         }
+    }
+}
+
+/// An isolated node can keep quorum for `sync_timeout` while the other nodes are already waiting.
+fn check_device_wait(wait_ms: u32, sbd: &SbdFacts, conf: &CorosyncFacts, report: &mut Report) {
+    let Some(sync_ms) = device_sync_ms(conf) else { return };
+    let needed_ms = sync_ms.saturating_add(sbd.watchdog_ms).saturating_add(SBD_DETECTION_MS);
+    if wait_ms < needed_ms {
+        let message = format!(
+            "An isolated node can take {} to reset itself if it waits for the quorum device, but \
+             stonith-watchdog-timeout is {}.",
+            readable_interval(needed_ms),
+            readable_interval(wait_ms)
+        );
+        let step = "Raise stonith-watchdog-timeout, or lower quorum.device.sync_timeout.";
+        report.warn("qdevice-timeout", "stonith-watchdog-timeout", message, step);
     }
 }
 

@@ -14,7 +14,7 @@ use sansio::mutant;
 use super::history_entry::RecordedOp;
 use crate::cluster::Cluster;
 use crate::flags::RscFlags;
-use crate::history::{EntryId, RscHistory};
+use crate::history::{EntryId, HistoryEntry, RscHistory};
 use crate::ids::{NodeIdx, RscIdx};
 use crate::reasons::Cause;
 use crate::role::{MultiplyActive, Role};
@@ -44,6 +44,27 @@ impl Cluster {
     fn has_other_instance(&self, rsc: RscIdx, target: NodeIdx) -> bool {
         let is_sibling = |other: &RscIdx| *other != rsc && self[*other].def.id == self[rsc].def.id;
         self.has_instance_per_history(rsc) && self[target].running.iter().any(is_sibling)
+    }
+
+    /// [MIGRATE-7] Whether a `migrate_from` has failed on a node, and neither end has acted since.
+    pub(super) fn is_failed_target(&self, rsc: &str, node: NodeIdx) -> bool {
+        let target = &self[node].name;
+        let is_failed = |entry: &HistoryEntry| {
+            entry.task == Some(Task::MigrateFrom)
+                && !entry.is_pending()
+                && entry.rc != Some(ocf::OK)
+        };
+        let find_source = || {
+            let migrate_from = self.histories.find(target, rsc, is_failed)?;
+            let source = self.histories[migrate_from].migrate_source()?;
+            let ends = MigrationEnds { source: source.into(), target: Arc::clone(target) };
+            let migrate_to = self.find_migrate_to(rsc, &ends)?;
+            Some(
+                self.is_last_action(rsc, target, migrate_from)
+                    && self.is_last_action(rsc, source, migrate_to),
+            )
+        };
+        self.verdict.is_planned && find_source() == Some(true)
     }
 
     /// [SCHED-28] Whether a resource is active only on the two ends of its migration.

@@ -8,6 +8,7 @@ mod failure;
 mod found;
 mod history_entry;
 mod inactive;
+mod instances;
 mod lost_probes;
 mod migration;
 mod nodes;

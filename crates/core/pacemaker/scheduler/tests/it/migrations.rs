@@ -167,6 +167,22 @@ fn an_anonymous_instance_stops_once_on_each_node_after_a_failed_migration() {
 
 /// [MIGRATE-7]
 #[test]
+fn a_failed_migration_does_not_restart_an_instance_on_a_third_node() {
+    let ends = "migrate_source='one' migrate_target='two' interval=";
+    let vm = primitive("vm", &[MIGRATABLE], "");
+    let small = cluster(3)
+        .resource(&clone("vms", &[("clone-max", "2")], &vm))
+        .constraint(&ban("vms", "one"))
+        .history(0, entry("vm", "migrate_to", 0).replace("interval=", ends))
+        .history(1, entry("vm", "migrate_from", 1).replace("interval=", ends))
+        .history(2, entry("vm", "start", 0))
+        .status(PLANNED);
+    let real = Vec::from_iter(small.actions().into_iter().filter(|it| it.contains(' ')));
+    assert_eq!(real, ["vm_start_0 two", "vm_stop_0 one", "vm_stop_0 two"]);
+}
+
+/// [MIGRATE-7]
+#[test]
 fn an_instance_that_was_found_on_the_target_keeps_running() {
     let ends = "migrate_source='two' migrate_target='one' interval=";
     for rc in [0, 1] {

@@ -240,6 +240,25 @@ fn a_fenced_remote_node_is_not_fenced_again_after_failed_connections() {
     assert!(!is_fenced(77, PLANNED));
 }
 
+/// [SCHED-58] The connection is deleted during an attempt. `crm_node --remove` also erases `node_fenced`.
+#[test]
+fn a_fenced_remote_node_is_not_fenced_again_after_its_removal() {
+    for (attribute, expected) in
+        [("node_fenced='77'", false), ("", false), ("node_fenced='0'", true)]
+    {
+        let state = format!(
+            "<node_state id='far' uname='far' remote_node='true' in_ccm='false' {attribute}/>"
+        );
+        let small = TestCluster::of(1)
+            .fencing()
+            .resource(DEVICE)
+            .history(0, connection("far", "start", 1))
+            .status(&state)
+            .status(PLANNED);
+        assert_eq!(fences_far(&small), expected, "{attribute}");
+    }
+}
+
 /// A single host with this latest result of the connection to `far`, which is down and not fenced.
 fn disconnected(far: &str, task: &str, rc: i32) -> TestCluster {
     TestCluster::of(1)
