@@ -120,10 +120,10 @@ pub(super) fn search(name: &str, at: Option<i64>) -> Result<Decisions, InspectEr
         if !changed.is_empty() {
             found.change.insert(0, decision(&changed));
             // The start of a stopped resource may be the remainder of an aborted transition, which
-            // has the real cause. In that case, continue with the previous input.
-            if !changed.iter().all(|it| diagnosis.is_stopped(*it))
-                || found.change.len() == DECISIONS_MAX
-            {
+            // has the real cause. So may the recovery of a fenced remote node's connection.
+            let is_remainder = changed.iter().all(|it| diagnosis.is_stopped(*it))
+                || diagnosis.has_fenced_remote(&subjects);
+            if !is_remainder || found.change.len() == DECISIONS_MAX {
                 break;
             }
         } else if !found.change.is_empty() {

@@ -156,8 +156,8 @@ impl WhyReport {
         let nodes = subjects.iter().filter(|subject| matches!(subject, Subject::Node(_)));
         let fenced = nodes.filter_map(|node| last_fencing(&history, diagnosis.name(*node)));
         // The stop of a remote node's connection follows its fencing, and explains nothing.
-        let is_fenced_remote = |it: &Subject| matches!(it, Subject::Node(node) if diagnosis.plan()[*node].remote_was_fenced);
-        let is_explained = subjects.iter().any(is_fenced_remote) && fenced.clone().next().is_some();
+        let is_explained =
+            diagnosis.has_fenced_remote(&subjects) && fenced.clone().next().is_some();
         let (recorded, is_certain) =
             diagnosis.last_change(&subjects).filter(|_| !is_explained).unzip();
         if is_certain == Some(false) {

@@ -118,6 +118,13 @@ impl Diagnosis {
         matches!(subject, Subject::Resource(rsc) if self.plan[rsc].running_on.is_empty())
     }
 
+    /// Whether a subject is a remote node that has not been connected since it was fenced.
+    pub fn has_fenced_remote(&self, subjects: &[Subject]) -> bool {
+        subjects
+            .iter()
+            .any(|it| matches!(it, Subject::Node(node) if self.plan[*node].remote_was_fenced))
+    }
+
     /// The name of a node, or the ID of a resource.
     pub fn name(&self, subject: Subject) -> &str {
         match subject {

@@ -30,6 +30,26 @@ pub(super) fn fenced_after(pair: Pair, fault: &[&str]) {
     lab.assert_no_respawn();
 }
 
+/// The connection fails and is stopped after the fencing, which must not hide the fencing's cause.
+pub(super) fn fenced_for_a_ticket(pair: Pair) {
+    let mut spec = pair.spec();
+    spec.cib.properties.push(("stonith-action".into(), "off".into()));
+    let lab = RemoteLab::start(spec);
+    lab.add_connection("", SHORT_OPS);
+    lab.add_service();
+    lab.ok(1, "crm_ticket --ticket site --grant --force");
+    lab.configure("", "<rsc_ticket id='needs' rsc='service' ticket='site' loss-policy='fence'/>");
+    lab.settle(1);
+    lab.ok(1, "crm_ticket --ticket site --revoke --force");
+    lab.wait_for_xpath(
+        1,
+        "//lrm_resource[@id='n3']/lrm_rsc_op[@operation='monitor'][@rc-code='1']",
+    );
+    lab.wait_for_xpath(1, "//node_state[@id='n3'][@node_fenced!='0']");
+    let answer = lab.ok(1, "systole why n3");
+    assert!(answer.contains("Last fencing") && answer.contains("lost its ticket"), "{answer}");
+}
+
 pub(super) fn host_killed(pair: Pair) {
     let mut spec = pair.spec();
     spec.cib.properties.push(("stonith-action".into(), "off".into()));

@@ -155,3 +155,8 @@ fn a_node_that_abandons_a_service_resets_itself() {
 fn a_remote_node_that_is_stopped_while_cut_off_resets_itself() {
     watchdog::stopped_while_cut_off(Pair { cluster: Stack::Ours, remoted: Stack::Ours });
 }
+
+#[test]
+fn why_names_the_cause_of_the_fencing_of_a_remote_node() {
+    failures::fenced_for_a_ticket(Pair { cluster: Stack::Ours, remoted: Stack::Ours });
+}
