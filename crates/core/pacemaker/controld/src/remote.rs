@@ -57,6 +57,8 @@ struct RemoteNode {
     lacks_watchdog: bool,
     /// The node has requested a shutdown.
     is_shutting_down: bool,
+    /// [RMD-13] The node's last check was not 0, so the node assumes that the cluster relies on its watchdog.
+    is_relied_on: bool,
 }
 
 impl RemoteNode {
@@ -281,6 +283,15 @@ impl Remote<'_> {
         }
     }
 
+    /// [FENCE-32] Withdraws the watchdogs of the nodes that stay connected until this controller exits,
+    /// as in maintenance mode. They can then be stopped without a reset.
+    pub(crate) fn release_watchdogs(&mut self) {
+        for (key, node) in self.state.by_key.iter_mut().filter(|(_, it)| it.is_relied_on) {
+            node.lacks_watchdog |= !self.executors.is_remote_empty(key);
+            release_watchdog(self.status.rt, node);
+        }
+    }
+
     /// Asks the CIB manager whether it serves schemas. The connection's probe usually triggers
     /// this, so the reply arrives before any registration.
     fn query_schema_support(&mut self) {
@@ -463,5 +474,18 @@ fn check_watchdog(status: &mut RemoteStatus<'_>, watchdog: &WatchdogCheck, node:
         && let Some(timeout) = watchdog.timeout_for(status.options, &node.name)
     {
         stream.check_watchdog(status.rt, &timeout);
+        node.is_relied_on = true;
+    }
+    if !watchdog.is_used_for(status.options, &node.name) {
+        release_watchdog(status.rt, node);
+    }
+}
+
+/// [RMD-13] A check of 0 shows the node that the cluster does not rely on its watchdog.
+fn release_watchdog(rt: &mut Runtime, node: &mut RemoteNode) {
+    if std::mem::take(&mut node.is_relied_on)
+        && let Some(stream) = &mut node.stream
+    {
+        stream.check_watchdog(rt, "0");
     }
 }

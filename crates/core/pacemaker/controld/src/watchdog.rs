@@ -69,21 +69,29 @@ impl WatchdogCheck {
 
     /// Asks the fencer which nodes use watchdog fencing.
     pub(crate) fn query(&mut self, rt: &mut Runtime, options: &Options, fencer: &mut FencerLink) {
-        let timeout = options.watchdog_timeout.as_deref();
-        let is_enabled =
-            timeout.is_some_and(|text| stonith_watchdog_ms(text, self.sbd_timeout_ms) > 0);
-        if is_enabled && fencer.is_ready() {
+        if self.is_enabled(options) && fencer.is_ready() {
             self.attempts += 1;
             self.call = Some(fencer.list_watchdog_nodes(rt));
         }
+    }
+
+    pub(crate) fn is_enabled(&self, options: &Options) -> bool {
+        let timeout = options.watchdog_timeout.as_deref();
+        timeout.is_some_and(|text| stonith_watchdog_ms(text, self.sbd_timeout_ms) > 0)
+    }
+
+    /// Whether the cluster would wait for a node's watchdog before it recovers its services.
+    pub(crate) fn is_used_for(&self, options: &Options, node: &str) -> bool {
+        let is_covered = self.nodes.as_deref().is_some_and(|list| is_listed(list, node));
+        options.has_fencing && self.is_enabled(options) && is_covered
     }
 
     /// [REM-7] `stonith-watchdog-timeout`, if a remote node must be able to honor it.
     pub(crate) fn timeout_for(&self, options: &Options, node: &str) -> Option<String> {
         let list = self.nodes.as_deref().filter(|_| !mutant::active("REM-7/remove"))?;
         let is_missed = list.trim().is_empty() && mutant::active("REM-7/weaken");
-        let text =
-            options.watchdog_timeout.as_deref().filter(|_| is_listed(list, node) && !is_missed)?;
+        let is_checked = self.is_enabled(options) && is_listed(list, node) && !is_missed;
+        let text = options.watchdog_timeout.as_deref().filter(|_| is_checked)?;
         // The remote node would derive a negative value from its own sbd, not from the cluster's.
         let derived = || format!("{}ms", stonith_watchdog_ms(text, self.sbd_timeout_ms));
         Some(if text.trim_start().starts_with('-') { derived() } else { text.to_owned() })
@@ -153,6 +161,10 @@ impl WatchdogCheck {
     /// services are running.
     pub(crate) fn on_shutdown(&mut self, leaves_services: bool) {
         self.leaves_services = Some(leaves_services);
+    }
+
+    pub(crate) fn has_shut_down(&self) -> bool {
+        self.leaves_services.is_some()
     }
 
     /// Whether a check has found that this node must leave the cluster.

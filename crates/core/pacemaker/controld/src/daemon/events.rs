@@ -293,6 +293,10 @@ impl Controller {
             self.throttle.report(rt, &self.fsm, &mut self.nodes);
         }
         self.watchdog.start(rt, options, &mut self.fencer);
+        if !self.watchdog.is_enabled(&self.options) {
+            // No reply of the fencer follows.
+            self.remote().check_watchdogs();
+        }
         self.startup = self.startup.max(Startup::AwaitingDaemons);
         self.start_if_ready();
     }

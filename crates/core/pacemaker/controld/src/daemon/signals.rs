@@ -410,6 +410,9 @@ impl Controller {
     pub(super) fn advance_shutdown(&mut self) {
         let Self { rt, fsm, nodes, executors, watchdog, .. } = self;
         self.shutdown.advance(rt, fsm, nodes, executors, watchdog);
+        if self.watchdog.has_shut_down() {
+            self.remote().release_watchdogs();
+        }
         // The controller may exit before it has settled again.
         self.report_watchdogs();
     }

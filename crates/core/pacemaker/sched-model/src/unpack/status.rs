@@ -137,10 +137,10 @@ impl Cluster {
     }
 
     /// [SCHED-58] Whether a remote node whose connection was deleted has not been connected since it
-    /// was fenced or removed. Every connection sets `node_fenced` to 0.
+    /// was fenced. [`Self::unpack_node_state`] has skipped the state of such a node.
     pub(super) fn is_removed_after_fencing(&self, name: &str) -> bool {
         let state = self.histories.states.iter().find(|it| it.id.as_deref() == Some(name));
-        self.verdict.is_planned && state.and_then(|it| it.attr("node_fenced")) != Some("0")
+        self.verdict.is_planned && int_at_least(state.and_then(|it| it.attr("node_fenced")), 0) != 0
     }
 
     fn log_online(&self, node: NodeIdx) {

@@ -240,11 +240,11 @@ fn a_fenced_remote_node_is_not_fenced_again_after_failed_connections() {
     assert!(!is_fenced(77, PLANNED));
 }
 
-/// [SCHED-58] The connection is deleted during an attempt. `crm_node --remove` also erases `node_fenced`.
+/// [SCHED-58] The connection is deleted during an attempt.
 #[test]
 fn a_fenced_remote_node_is_not_fenced_again_after_its_removal() {
     for (attribute, expected) in
-        [("node_fenced='77'", false), ("", false), ("node_fenced='0'", true)]
+        [("node_fenced='77'", false), ("", true), ("node_fenced='0'", true)]
     {
         let state = format!(
             "<node_state id='far' uname='far' remote_node='true' in_ccm='false' {attribute}/>"

@@ -108,6 +108,7 @@ impl Remoted {
     /// that has acknowledged the shutdown has withdrawn the watchdog (FENCE-32).
     fn reset_if_unannounced(&mut self) {
         if !self.watchdog.is_relied_on
+            || self.watchdog.has_failed
             || self.sbd.is_safe_to_release()
             || matches!(self.phase, Phase::ShutdownAcknowledged(_))
             || mutant::active("RMD-13/remove")

@@ -20,7 +20,7 @@ pub(super) struct WatchdogCheck {
     /// `stonith-watchdog-timeout` of that request in milliseconds.
     pending: Option<(Conn, u32)>,
     pub(super) has_failed: bool,
-    /// Whether the latest controller's check has passed, so that the cluster relies on the watchdog.
+    /// Whether the latest controller's last check was not 0, so that the cluster relies on the watchdog.
     pub(super) is_relied_on: bool,
 }
 
@@ -39,7 +39,7 @@ impl Remoted {
         let configured_ms =
             if mutant::active("RMD-5/weaken") { 0 } else { self.watchdog.configured_ms };
         let wanted_ms = stonith_watchdog_ms(value, configured_ms);
-        self.watchdog.is_relied_on &= wanted_ms > 0;
+        self.watchdog.is_relied_on = wanted_ms > 0;
         if wanted_ms == 0 || mutant::active("RMD-5/remove") {
             return;
         }
@@ -63,7 +63,6 @@ impl Remoted {
             // The controller expects no reply, and would mistake one for the reply to another
             // request.
             self.drain_executor_except(|_| true);
-            self.watchdog.is_relied_on = !self.watchdog.has_failed;
         }
         if self.watchdog.has_failed && self.executor.has_claims() {
             self.stop(now);

@@ -112,6 +112,14 @@ fn no_other_exit_resets_the_node() {
     let mut unchecked = guarded();
     request_start(&mut unchecked);
     assert!(!resets_when_stopped_after_a_cut(unchecked), "watchdog fencing is off");
+    let mut released = checked(true);
+    released.request(
+        OLD,
+        "lrmd_check",
+        "",
+        "<lrmd_calldata><lrmd_op lrmd_watchdog='0'/></lrmd_calldata>",
+    );
+    assert!(!resets_when_stopped_after_a_cut(released), "the host has released the node");
     for answer in ["shutdown_ack", "shutdown_nack"] {
         let mut bench = checked(true);
         bench.input(Input::Stop);
