@@ -23,7 +23,7 @@ pub(super) const RULES: [fn(); 12] = [
     after_a_takeover_nothing_runs_on_the_node_from_here,
     a_lost_or_frozen_node_fails_the_monitor,
     a_start_erases_the_history_and_a_stop_keeps_it,
-    the_watchdog_is_checked_at_the_connection,
+    watchdogs::the_watchdog_is_checked_at_the_connection,
     reconnects::a_start_waits_for_the_reconnect_of_a_node_that_can_run_it,
     reconnects::a_start_waits_for_a_remote_node_that_was_never_seen,
     fencing::a_guest_is_fenced_after_all_probes_of_its_container,

@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn the_watchdog_is_checked_at_the_connection() {
+pub(super) fn the_watchdog_is_checked_at_the_connection() {
     for (list, checks) in [("n2 FAR", 1), ("n2", 0), ("", 1)] {
         let mut kit = Kit::member();
         let core = &mut kit.core;
@@ -56,6 +56,7 @@ fn a_remote_node_is_released_when_the_cluster_stops_relying_on_its_watchdog() {
         let releases = |kit: &Kit| kit.count("remote", &["lrmd_check", "lrmd_watchdog=\"0\""]);
         assert_eq!(releases(&kit), 0, "{name}");
         change(&mut kit);
+        kit.run();
         assert_eq!(releases(&kit), 1, "{name}");
     }
 }
