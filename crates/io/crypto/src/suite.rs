@@ -170,6 +170,8 @@ impl Mac {
 pub struct KeyedCipher {
     cipher: Cipher,
     key: RoundKeys,
+    /// [CRYPT-12] The processor has failed the self-test, so blocks are decrypted one at a time.
+    is_serial: bool,
 }
 
 /// The round keys for encryption and for decryption.
@@ -201,7 +203,17 @@ impl KeyedCipher {
                 RoundKeys::Aes256(Box::new(expanded!(aes::Aes256Enc, aes::Aes256Dec)))
             }
         };
-        Some(Self { cipher, key })
+        let mut keyed = Self { cipher, key, is_serial: false };
+        keyed.is_serial = !keyed.passes_self_test();
+        Some(keyed)
+    }
+
+    /// [CRYPT-12] Whether a text survives a round trip if it is long enough for parallel decryption.
+    /// It does not with the VAES instructions that QEMU 7.2 emulates.
+    fn passes_self_test(&self) -> bool {
+        let (clear, mut sealed) = ([0; 128 * BLOCK], Vec::new());
+        self.encrypt_onto(&mut sealed, [0; BLOCK], &clear);
+        self.decrypt([0; BLOCK], &sealed).is_some_and(|text| text == clear)
     }
 
     /// Appends the ciphertext of `clear` to `out`.
@@ -229,12 +241,21 @@ impl KeyedCipher {
     /// Decrypts `sealed` and removes the padding. Returns `None` if the padding is invalid. After
     /// the MAC has verified, only a key holder can cause that.
     pub fn decrypt(&self, iv: [u8; BLOCK], sealed: &[u8]) -> Option<Vec<u8>> {
+        // The last block has the padding.
+        let serial_len =
+            if self.is_serial { sealed.len().saturating_sub(1) / BLOCK * BLOCK } else { 0 };
         macro_rules! with {
-            ($keys:ident) => {
-                cbc::Decryptor::inner_iv_init($keys.1.clone(), &iv.into())
-                    .decrypt_padded_vec::<Pkcs7>(sealed)
-                    .ok()
-            };
+            ($keys:ident) => {{
+                let mut decryptor = cbc::Decryptor::inner_iv_init($keys.1.clone(), &iv.into());
+                let mut clear = sealed.to_vec();
+                let (blocks, padded) = clear.split_at_mut(serial_len);
+                for block in blocks.as_chunks_mut::<BLOCK>().0 {
+                    decryptor.decrypt_block(block.into());
+                }
+                let rest_len = decryptor.decrypt_padded::<Pkcs7>(padded).ok()?.len();
+                clear.truncate(serial_len + rest_len);
+                Some(clear)
+            }};
         }
         match &self.key {
             RoundKeys::None => Some(sealed.to_vec()),
@@ -323,6 +344,19 @@ mod tests {
             assert_eq!(keyed.decrypt(iv, &sealed).unwrap(), clear);
             assert_eq!(keyed.decrypt(iv, &sealed[..17]), None);
         }
+    }
+
+    #[test]
+    fn serial_decryption_gives_the_same_text() {
+        let mut keyed = KeyedCipher::new(Cipher::Aes256, &[1; 32]).unwrap();
+        keyed.is_serial = true;
+        for len in [0, 15, 16, 17, 1400] {
+            let (clear, mut sealed) = (Vec::from_iter((0..=255).cycle().take(len)), Vec::new());
+            keyed.encrypt_onto(&mut sealed, [2; BLOCK], &clear);
+            assert_eq!(keyed.decrypt([2; BLOCK], &sealed), Some(clear));
+            assert_eq!(keyed.decrypt([2; BLOCK], &sealed[1..]), None);
+        }
+        assert_eq!(keyed.decrypt([2; BLOCK], &[]), None);
     }
 
     #[test]
